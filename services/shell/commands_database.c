@@ -25,9 +25,7 @@ void command_databases(session *s, int count, char **words) {
         }
         const json_value *list = json_member(root, "databases");
         if (list == NULL || list->first == NULL || list->first->next == NULL) {
-                http_client node = s->http;
-                node.database = (database_choice) {0};
-                (void) fprintf(s->out, "main: %s r/w\n", http_place(&node, place, sizeof place));
+                (void) fprintf(s->out, "main: %s r/w\n", http_place(&s->http, place, sizeof place));
                 return;
         }
         for (const json_value *entry = list->first; entry != NULL; entry = entry->next) {

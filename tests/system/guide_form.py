@@ -147,6 +147,11 @@ def environment(node):
     return {**os.environ, "DATABASE_USER": OWNER if is_on() else "", "DATABASE_TOKEN": token(node)}
 
 
+def owner(node):
+    """The environment in which rqctl and rqsql are the owner."""
+    return {"RQSQL_TOKEN": token(node)} if is_on() else {}
+
+
 def administrator(node):
     """The environment in which rqctl and rqsql are the administrator, for what the guide has an administrator do."""
     return {"RQLITE_HOST": f"http://{ADMIN}@{node.address()}", "RQSQL_PASSWORD": node.front.secrets.password} if is_on() else {}

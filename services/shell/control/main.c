@@ -315,6 +315,11 @@ static bool takes_database(const control_task *task) {
         return false;
 }
 
+/* Whether the task works without the chosen database, and the choice cannot mislead. An owner knows only its URL. */
+static bool ignores_database(const control_task *task, const char *argument, const char *chosen) {
+        return task->run == control_whoami || (strstr(task->name, "database ") != NULL && is_same(argument, chosen));
+}
+
 static void print_help_of(const control_task *task) {
         const char *help = task->help != NULL ? task->help : task[-1].help; /* an older name follows its task */
         (void) printf("Usage: rqctl [options] %s %s\n\n%c%s.\n\nOptions:\n", task->name, task->arguments,
@@ -686,8 +691,9 @@ int main(int argc, char **argv) {
         if (c.all)
                 task = &of_all;
         if (c.s.http.database.name[0] != '\0' && (c.all || !takes_database(task))) {
-                if (!c.s.database_is_implied) {
-                        session_usage_error(&c.s, "%s takes neither --database nor a URL with /databases/%s",
+                if (!c.s.database_is_implied && !ignores_database(task, argv[words], c.s.http.database.name)) {
+                        session_usage_error(&c.s, "%s takes neither --database nor a URL with /databases/%s. Pass "
+                                            "only the address of a node or of rq-proxy",
                                             task->name, c.s.http.database.name);
                         return EXIT_OPTIONS;
                 }

@@ -22,10 +22,10 @@ class Tools:
         self.c, self.node = c, node
         self.url = "http://" + node.address()
 
-    def run(self, program, *words, script="", host=None):
+    def run(self, program, *words, script="", host=None, env=None):
         """Returns the exit status, and both streams."""
         done = subprocess.run([os.path.join(os.path.dirname(os.path.abspath(self.c.args.rqd)), program), *words], input=script, capture_output=True, text=True,
-                              timeout=300, check=False, cwd=self.node.work_dir, env={**os.environ, "RQLITE_HOST": host or self.url})
+                              timeout=300, check=False, cwd=self.node.work_dir, env={**os.environ, "RQLITE_HOST": host or self.url, **(env or {})})
         return done.returncode, done.stdout + done.stderr
 
     def expect(self, status, text, *words, **options):

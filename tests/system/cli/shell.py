@@ -9,6 +9,7 @@ import os
 import pty
 import re
 import select
+import shlex
 import signal
 import socket
 import subprocess
@@ -17,6 +18,8 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import guide_form
+import named_form
 import proxy_form
 from cluster_nodes import ask, wait_for
 from http_api.http_tls import Bench
@@ -32,13 +35,21 @@ class Shell:
     def __init__(self, program, node, folder):
         self.program, self.node, self.folder = os.path.abspath(program), node, folder
 
+    def place(self):
+        return ["--host", guide_form.url(self.node) + "/"] if guide_form.is_on() else ["--port", str(self.node.http_port)]
+
+    def command(self, *flags, where=True):
+        return [self.program, *(self.place() if where else []), *flags]
+
+    def environment(self, **more):
+        clean = {k: v for k, v in os.environ.items() if k not in ("RQLITE_HOST", "RQSQL_PASSWORD", "RQSQL_TOKEN")}
+        return {**clean, "LC_ALL": "C.UTF-8", **guide_form.owner(self.node), **more}
+
     def run(self, text, *flags, where=True, **env):
         """Returns exit status, output and errors."""
-        place = ["--port", str(self.node.http_port)] if where else []
-        clean = {k: v for k, v in os.environ.items() if k not in ("RQLITE_HOST", "RQSQL_PASSWORD")}
         data = text.encode() if isinstance(text, str) else text
-        done = subprocess.run([self.program, *place, *flags], input=data, capture_output=True, cwd=self.folder, timeout=120, start_new_session=True,
-                              env={**clean, "LC_ALL": "C.UTF-8", **env}, check=False)
+        done = subprocess.run(self.command(*flags, where=where), input=data, capture_output=True, cwd=self.folder, timeout=120, start_new_session=True,
+                              env=self.environment(**env), check=False)
         return done.returncode, done.stdout.decode(), done.stderr.decode()
 
 
@@ -49,9 +60,8 @@ class Terminal:
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             os.chdir(shell.folder)
-            os.environ.update(TERM="xterm", LC_ALL="C.UTF-8", RQSQL_HISTORY=os.path.join(shell.folder, "history"), PAGER="", **env)
-            place = ["--port", str(shell.node.http_port)] if where else []
-            os.execv(shell.program, [shell.program, *place, *flags])
+            os.execve(shell.program, shell.command(*flags, where=where),
+                      shell.environment(TERM="xterm", RQSQL_HISTORY=os.path.join(shell.folder, "history"), PAGER="", **env))
         self.seen, self.gone = "", False
 
     def type(self, keys):
@@ -141,11 +151,11 @@ def scripts(t, s):
     t.check(out == "1\n-- a  b c\n+---+\n| 1 |\n+---+\noff\n+---+\n| a |\n+---+\n| 1 |\n+---+\n" and err == "", "without names of columns: %r %r" % (out, err))
     code, out, err = s.run(".nonsense\n.mode nonsense\n.read\n.read /nowhere\n.timer maybe\n")
     t.check(code == 1 and len(err.splitlines()) == 5 and out == "", "commands with mistakes: %r" % err)
-    done = subprocess.run("%s -p %d -m csv -e 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 FROM c LIMIT 99999) SELECT x FROM c' | head -n 1" %
-                          (s.program, s.node.http_port), shell=True, capture_output=True, check=False)
+    done = subprocess.run("%s -m csv -e 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 FROM c LIMIT 99999) SELECT x FROM c' | head -n 1" %
+                          shlex.join(s.command()), shell=True, env=s.environment(), capture_output=True, check=False)
     t.check(done.stdout == b"x\n" and not done.stderr, "a reader that leaves: %r" % done.stderr)
     with open("/dev/full", "w", encoding="utf-8") as full:
-        done = subprocess.run([s.program, "-p", str(s.node.http_port), "-e", "SELECT 1"], stdout=full, stderr=subprocess.PIPE, check=False)
+        done = subprocess.run(s.command("-e", "SELECT 1"), env=s.environment(), stdout=full, stderr=subprocess.PIPE, check=False)
     t.check(done.returncode == 1 and b"can't be written" in done.stderr, "a full disk is no success: %d %r" % (done.returncode, done.stderr))
 
 
@@ -178,7 +188,7 @@ def read_only_transactions(t, s):
     w = Terminal(s)
     w.sees(r"> $")
     for keys, wanted in (("BEGIN TRANSACTION READONLY;", r"\*> "), ("DELETE FROM ro;", r"is read-only.*\*> "), ("SELECT a + 41 FROM ro;", r"42.*\*> "),
-                         ("COMMIT;", r"\d> $"), ("UPDATE ro SET a = a;", "1 row affected")):
+                         ("COMMIT;", r"\w> $"), ("UPDATE ro SET a = a;", "1 row affected")):
         w.type(keys + "\n")
         t.check(w.sees(wanted), "at the prompt, %s: %r" % (keys, w.seen))
     w.leave()
@@ -208,21 +218,21 @@ def around_transactions(t, s):
         w.type("insert into ch values(1);\n")
         t.check(w.sees(r"FOREIGN KEY.*\*> $"), "also in a transaction on the node: %r" % w.seen)
     w.type("rollback;\n")
-    w.sees(r"\d> $")
+    w.sees(r"\w> $")
     w.type("drop table ch; drop table pa;\n")
-    w.sees(r"\d> $")
+    w.sees(r"\w> $")
     w.type("begin; delete from tx where a = 79;\n")
     w.sees(r"\*> $")
     t.check(s.run("DELETE FROM tx WHERE a = 79", "--http-timeout", "30s")[0] == 0, "nobody waits for a plain BEGIN")
     w.type("rollback;\n")
-    w.sees(r"\d> $")
+    w.sees(r"\w> $")
     w.type("begin immediate;\n")
     w.sees(r"\*> $")
-    other = subprocess.Popen([s.program, "-p", str(s.node.http_port), "-e", "DELETE FROM tx WHERE a = 79"], stdout=subprocess.DEVNULL)
+    other = subprocess.Popen(s.command("-e", "DELETE FROM tx WHERE a = 79"), env=s.environment(), stdout=subprocess.DEVNULL)
     time.sleep(1.0)
     t.check(other.poll() is None, "BEGIN IMMEDIATE holds the writes of others back")
     w.type("rollback;\n")
-    w.sees(r"\d> $")
+    w.sees(r"\w> $")
     t.check(other.wait(60) == 0, "until its end")
     w.leave()
 
@@ -240,19 +250,19 @@ def concurrent_transactions(t, s):
         t.check(w.sees(r"\n4%d\r.*\*> $" % rowid), "each open transaction gets its own id: %r" % w.seen)
     for w in (first, second):
         w.type("commit;\n")
-        t.check(w.sees(r"\d> $") and "Error" not in w.seen, "both commit: %r" % w.seen)
+        t.check(w.sees(r"\w> $") and "Error" not in w.seen, "both commit: %r" % w.seen)
     second.leave()
     t.check(ask(s.node, "PUT", "/db/concurrent").status == 200, "the setting is switched on")
     first.type("begin exclusiv; delete from co;\n")
     t.check(first.sees(r'near "exclusiv": syntax error.*not sent.*> $'), "a mistyped mode: %r" % first.seen)
     first.type("rollback;\n")
-    first.sees(r"\d> $")
+    first.sees(r"\w> $")
     t.check(s.run("SELECT count(*) AS n FROM co", "-m", "csv")[1] == "n\n3\n", "the statement after it has not run")
     first.type("begin exclusive;\n")
     first.sees(r"\*> $")
     t.check(ask(s.node, "POST", "/db/execute?timeout=200ms", ["DELETE FROM co"]).status == 503, "with the setting, BEGIN EXCLUSIVE takes the write lock")
     first.type("rollback;\n")
-    first.sees(r"\d> $")
+    first.sees(r"\w> $")
     first.leave()
     t.check(ask(s.node, "DELETE", "/db/concurrent").status == 200 and s.run("DROP TABLE co")[0] == 0, "the setting is switched off")
 
@@ -263,7 +273,7 @@ def broken_off(t, s):
         reader, writer = pty.openpty()
         os.write(writer, text.encode())
         os.close(writer)
-        done = subprocess.run([s.program, "-p", str(s.node.http_port), "-f", "-", "-e", "COMMIT"], stdin=reader, capture_output=True, text=True, check=False, timeout=120)
+        done = subprocess.run(s.command("-f", "-", "-e", "COMMIT"), env=s.environment(), stdin=reader, capture_output=True, text=True, check=False, timeout=120)
         os.close(reader)
         t.check(done.returncode == 1 and "reading stopped" in done.stderr and s.run("SELECT a FROM tx", "-m", "csv")[1] == "a\n3\n", "half of %r isn't run: %s" % (text, done))
 
@@ -276,7 +286,7 @@ def groups(t, s):
     code, out, err = s.run("\n".join(["CREATE TABLE many(a INTEGER PRIMARY KEY);", *lines, "SELECT count(*) AS n FROM many;"]), "-m", "csv")
     t.check((code, out) == (1, "a\n-1\nn\n24999\n") and err.startswith("stdin:12001: Error: UNIQUE constraint failed: many.a\n") and err.count("Error") == 1,
             "an error has its line, and the others are there: %d %r %r" % (code, out[:200], err[:200]))
-    with subprocess.Popen([s.program, "-p", str(s.node.http_port)], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, bufsize=0) as shell:
+    with subprocess.Popen(s.command(), env=s.environment(), stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, bufsize=0) as shell:
         def write():
             with contextlib.suppress(BrokenPipeError):
                 for i in itertools.count(1000001, 1000):
@@ -309,7 +319,7 @@ def data(t, s):
     t.check(code == 0 and s.run("SELECT * FROM t", "-m", "csv")[1] == rows, "a dump is read: %d %r %r" % (code, out, err))
     t.check(s.run(".dump")[1].startswith("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;"), "a dump on standard output")
     before = os.stat(file("kept.sqlite"))
-    code, out, err = s.run(".backup kept.sqlite\n", "--port", str(free_port()))
+    code, out, err = s.run(".backup kept.sqlite\n", "--port", str(free_port()), where=False)
     t.check(code == 1 and os.stat(file("kept.sqlite")) == before and not [n for n in os.listdir(s.folder) if n.startswith("kept.sqlite.")],
             "a backup that fails leaves the old one, and nothing else: %d %r" % (code, err))
     with open(file("in.csv"), "w", encoding="utf-8") as f:
@@ -325,7 +335,7 @@ def data(t, s):
 def of_psql(t, s):
     """Commands of psql, and what sqlite3 says besides results."""
     code, out, err = s.run("CREATE TABLE p(a INTEGER PRIMARY KEY, b);\nCREATE INDEX p_b ON p(b);\nCREATE VIEW pv AS SELECT 1 AS one;\n.mode list\n\\dv\n\\di p\n\\d+ p\n\\x\nSELECT 1 AS a;\n\\x\nSELECT 1 AS a;\n\\conninfo\n.databases\n\\e\n")
-    place = "http://127.0.0.1:%d" % s.node.http_port
+    place = guide_form.url(s.node)
     t.check(code == 1 and out.startswith("pv\np_b\ncolumn|type|") and "CREATE TABLE p" in out and out.endswith("a = 1\na\n1\nConnected to %s.\nmain: %s r/w\n" % (place, place)) and "for people" in err, "psql's: %d %r %r" % (code, out, err))
     code, out, err = s.run("SELECT id,\n  näme, nope FROM (SELECT 1 AS id, 2 AS näme);\nBEGIN;\nSELECT 1;\nSELECT 1 FRM x y;\nCOMMIT;\n.param set :a 1\nSELECT :a + nope(2);\n", "-m", "csv")
     t.check("nope\n  näme, nope FROM" in err and "\n        ^--- here\n" in err and "\n  SELECT 1 FRM x y;\n               ^--- here\n" in err and "\n  SELECT :a + nope(2);\n              ^--- here\n" in err, "the place of a mistake: %s" % err)
@@ -338,9 +348,17 @@ def large(t, s):
     """Results come through in 60 MB of memory, however large they are."""
     sql = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT 300000) SELECT x, 'a text of forty bytes in each of the rows' AS t FROM c"
     for mode, lines in (("csv", 300001), ("box", 300004)):
-        done = subprocess.run(["prlimit", "--data=60000000", s.program, "--port", str(s.node.http_port), "-m", mode, "-e", sql], capture_output=True, check=False,
-                              env={**os.environ, "LC_ALL": "C.UTF-8"}, timeout=120)
+        done = subprocess.run(["prlimit", "--data=60000000", *s.command("-m", mode, "-e", sql)], capture_output=True, check=False,
+                              env=s.environment(), timeout=120)
         t.check(done.returncode == 0 and done.stdout.count(b"\n") == lines, "%s: %d, %d lines, %r" % (mode, done.returncode, done.stdout.count(b"\n"), done.stderr[:200]))
+
+
+def cluster_as_owner(t, s):
+    code, out, err = s.run(".ready\n.nodes\n.status\n.help\n.show\n")
+    t.check(code == 0 and out.startswith("ready\n") and err == "", "what an owner may ask: %d %r %r" % (code, out[:300], err))
+    for command in (".leader", ".expvar", ".reap", ".stepdown", ".remove n1", ".extensions"):
+        code, out, err = s.run(command + "\n")
+        t.check(code == 1 and "lacks the permission" in err and "Ask an administrator" in err, "%s: %d %r %r" % (command, code, out, err))
 
 
 def cluster(t, s):
@@ -459,7 +477,7 @@ def secured(t, args):
 
 AS_RQLITE = """Welcome to the rqlite CLI.
 Enter ".help" for usage hints.
-Connected to http://127.0.0.1:PORT running version 10
+Connected to URL running version 10
 127.0.0.1:PORT> 0 row affected
 127.0.0.1:PORT> 2 rows affected
 127.0.0.1:PORT> +----+-------+
@@ -491,17 +509,17 @@ def as_rqlite(t, s):
     code, out, err = Shell(link, s.node, s.folder).run(
         "CREATE TABLE old(id INTEGER PRIMARY KEY, v TEXT)\nINSERT INTO old(v) VALUES('ä,b'), (NULL)\nSELECT * FROM old\nSELECT * FROM nope\n.mode x\n.mode csv\n"
         "SELECT * FROM old;\n.MODE json\nSELECT * FROM old WHERE id = 1")
-    t.check((code, out, err) == (0, AS_RQLITE.replace("PORT", str(s.node.http_port)), ""), "as rqlite's shell: %d %s %r" % (code, out, err))
+    t.check((code, out, err) == (0, AS_RQLITE.replace("URL", guide_form.url(s.node)).replace("PORT", str(s.node.http_port)), ""), "as rqlite's shell: %d %s %r" % (code, out, err))
     code, out, err = Shell(link, s.node, s.folder).run("BEGIN TRANSACTION READONLY; DELETE FROM old; COMMIT\nBEGIN TRANSACTION READONLY")
     t.check(out.count("ERR!") + out.count("Error") == 2 and s.run("SELECT count(*) AS n FROM old", "-m", "csv")[1] == "n\n2\n", "READONLY holds or fails: %r" % out)
-    code, out, err = Shell(link, s.node, s.folder).run("SELECT 1", "--port", str(free_port()))
+    code, out, err = Shell(link, s.node, s.folder).run("SELECT 1", "--port", str(free_port()), where=False)
     t.check((code, out) == (0, "ERR! no host available to perform the request\n"), "nobody is there: %d %r %r" % (code, out, err))
 
 
 def typing(t, s):
     s.run("CREATE TABLE IF NOT EXISTS customers(id INTEGER PRIMARY KEY, surname TEXT);")
     w = Terminal(s, VISUAL="sed -i 's/nope/42 as edited/'")
-    t.check(w.sees(r"Connected to http://127.0.0.1:\d+, version .*127.0.0.1:\d+> "), "greeting and prompt: %r" % w.seen)
+    t.check(w.sees(r"Connected to http://127.0.0.1:\d+%s, version .*127.0.0.1:\d+\S*> " % named_form.base()), "greeting and prompt: %r" % w.seen)
     w.type("sel\t")
     t.check(w.sees("sel.*ect "), "a word of SQL is completed: %r" % w.seen)
     w.type("surn\t, 'x\n")
@@ -573,7 +591,7 @@ def typed_transactions(t, s, w):
         w.type("select surname || '!' from customers;\n")
         t.check(w.sees(r"x!.*\*> ") and count() == "n\n0\n", "only it sees what it did: %r" % w.seen)
         w.type(end + ";\n")
-        t.check(w.sees(r"\d> $") and count() == rows, "%s: %r" % (end, w.seen))
+        t.check(w.sees(r"\w> $") and count() == rows, "%s: %r" % (end, w.seen))
     w.type("begin;\n")
     w.sees(r"\*> ")
     w.type("insert or rollback into customers values(1, 'z');\n")
@@ -585,21 +603,21 @@ def typed_transactions(t, s, w):
     w.type("insert into customers values(9, 'z');\n")
     t.check(w.sees(r"not sent.*\*> "), "what follows doesn't run by itself: %r" % w.seen)
     w.type("rollback;\n")
-    t.check(w.sees(r"\d> $") and count() == "n\n1\n", "until ROLLBACK: %r" % w.seen)
+    t.check(w.sees(r"\w> $") and count() == "n\n1\n", "until ROLLBACK: %r" % w.seen)
     w.type("begin;\n")
     w.sees(r"\*> ")
     w.type("select surname from customers; insert into customers values(2, 'z');\n")
     w.sees(r"1 row affected.*\*> ")
     s.run("UPDATE customers SET surname = 'b'")
     w.type("commit;\n")
-    t.check(w.sees(r"Error.*another write.*nothing of it was done.*\d> $"), "others were quicker: %r" % w.seen)
+    t.check(w.sees(r"Error.*another write.*nothing of it was done.*\w> $"), "others were quicker: %r" % w.seen)
     before = count()
     for line in (".forcewrites on", "begin;", ".read within.sql"):
         w.type(line + "\n")
         w.sees("> $")
     t.check(w.seen.endswith("*> ") and count() == before, "a file belongs to the transaction that waits here: %r" % w.seen)
     w.type("rollback;\n")
-    t.check(w.sees(r"\d> $") and count() == before, "and is forgotten with it: %r" % w.seen)
+    t.check(w.sees(r"\w> $") and count() == before, "and is forgotten with it: %r" % w.seen)
     w.type(".forcewrites off\n")
     w.sees("> $")
     w.type("rollback;\n")
@@ -626,7 +644,7 @@ def deferred_keys(t, args):
             w.type(line + "\n")
             w.sees("> $")
         found = s.run("SELECT count(*) AS n FROM dog", "-m", "csv")[1]
-        t.check(re.search(r"\d> $", w.seen) and "Error" not in w.seen and found == dogs, "%r ends it: %r, %r" % (last, w.seen, found))
+        t.check(re.search(r"\w> $", w.seen) and "Error" not in w.seen and found == dogs, "%r ends it: %r, %r" % (last, w.seen, found))
     for first in ("begin", "savepoint a"):
         w.type(first + "; delete from dog;\n")
         w.sees(r"affected.*\*> $")
@@ -636,7 +654,7 @@ def deferred_keys(t, args):
         w.type("insert into dog values(7);\n")
         t.check(w.sees(r"Error.*%s.*\*> $" % proxy_form.either("is over", "was lost")), "%s, and a restart: nothing runs by itself: %r" % (first, w.seen))
         w.type("commit; select count(*) || ' left' from dog;\n")
-        t.check(w.sees(proxy_form.either("nothing of this transaction was kept", "none of it was committed") + r".*1 left.*\d> $"), "its COMMIT says so, and the shell goes on: %r" % w.seen)
+        t.check(w.sees(proxy_form.either("nothing of this transaction was kept", "none of it was committed") + r".*1 left.*\w> $"), "its COMMIT says so, and the shell goes on: %r" % w.seen)
     w.leave()
     node.remove()
 
@@ -656,7 +674,7 @@ def lost_commit(t, s):
     w.type("commit;\n")
     if t.check(w.sees("doesn't say yet"), "the node gets the commit and goes: %r" % w.seen):
         Double(port, lambda request: (document.replace("tname", "-0"), "COMMIT" in request))
-        t.check(w.sees(r"1 row affected.*\d> $"), "it is asked again when it is back: %r" % w.seen)
+        t.check(w.sees(r"1 row affected.*\w> $"), "it is asked again when it is back: %r" % w.seen)
     w.leave()
 
 
@@ -671,7 +689,7 @@ def without_sessions(t, s):
     w.type("begin;\n")
     t.check(w.sees(r"wait here.*\*> $"), "the statements wait: %r" % w.seen)
     w.type("insert into t values(1); commit;\n")
-    t.check(w.sees(r"1 row affected.*\d> $") and "&transaction" in got[-1] and not any("BEGIN" in request.upper() for request in got), "and go together: %r" % got)
+    t.check(w.sees(r"1 row affected.*\w> $") and "&transaction" in got[-1] and not any("BEGIN" in request.upper() for request in got), "and go together: %r" % got)
     w.leave()
 
 
@@ -708,30 +726,41 @@ def cancel(t, s, w):
     t.check(busy <= 0.5, "the node is quiet afterwards: %.2f s of CPU in a second" % busy)
 
 
+def on_a_node(t, args, *parts):
+    node = Node(args.rqd, flags=["-transaction-turn-timeout", "60s"])
+    try:
+        node.start()
+        node.wait_ready()
+        for part in parts:
+            part(t, Shell(args.rqsql, node, node.work_dir))
+        if t.failed:
+            node.dump_log()
+    finally:
+        node.remove()
+
+
+@guide_form.plain
+def direct_connections(t, args):
+    on_a_node(t, args, cluster, hosts, lost_commit, without_sessions)
+    if not proxy_form.is_on():  # proxying/traffic.py has the proxy's own TLS
+        secured(t, args)
+
+
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser()
     parser.add_argument("--rqd", required=True)
     parser.add_argument("--rqsql", help="default: beside rqd")
     proxy_form.add_switch(parser)
+    guide_form.add_switch(parser)
     args = parser.parse_args()
     args.rqsql = args.rqsql or os.path.join(os.path.dirname(args.rqd), "rqsql")
     t = Tally()
-    node = Node(args.rqd, flags=["-transaction-turn-timeout", "60s"])
-    try:
-        node.start()
-        node.wait_ready()
-        s = Shell(args.rqsql, node, node.work_dir)
-        for part in (scripts, transactions, read_only_transactions, around_transactions, concurrent_transactions, broken_off, groups, repeated, data, of_psql, large,
-                     cluster, hosts, as_rqlite, typing, lost_commit, without_sessions):
-            part(t, s)
-        if t.failed:
-            node.dump_log()
-    finally:
-        node.remove()
+    on_a_node(t, args, scripts, transactions, read_only_transactions, around_transactions, concurrent_transactions, broken_off, groups, repeated, data, of_psql,
+              large, as_rqlite, typing, *([cluster_as_owner] if guide_form.is_on() else []))
     deferred_keys(t, args)
-    if not proxy_form.is_on():  # proxying/traffic.py has the proxy's own TLS
-        secured(t, args)
+    with guide_form.form_of(direct_connections):
+        direct_connections(t, args)
     return t.finish()
 
 

@@ -187,7 +187,7 @@ def typed(case):
     w = Terminal(s)
     w.sees("> $")
     for line, seen in (("create table k(a);", "OK"), ("\\copy k from stdin", "Type the rows"), ("1", ""), ("2", ""), ("\\.", "COPY 2.*> $"), ("begin;", r"\*> $"), ("insert into k values(3);", r"affected.*\*> $"),
-                       ("\\copy k to 'inner'", r"COPY 3.*\*> $"), ("\\copy k from 'inner'", r"not within a transaction.*\*> $"), ("rollback;", r"\d> $"), (".once outer", "> $"), (".mode list", "> $"),
+                       ("\\copy k to 'inner'", r"COPY 3.*\*> $"), ("\\copy k from 'inner'", r"not within a transaction.*\*> $"), ("rollback;", r"\w> $"), (".once outer", "> $"), (".mode list", "> $"),
                        ("select * from k;", "> $")):
         w.type(line + "\n")
         case.check(w.sees(seen), "%s: %r" % (line, w.seen))

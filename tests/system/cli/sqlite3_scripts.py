@@ -13,9 +13,11 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import guide_form
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MARK = "# differs: "
+DIFFER_IF_NAMED = {"foreign keys are off at first": "A named database enforces them from the start"}
 
 
 def scripts():
@@ -24,7 +26,7 @@ def scripts():
     for part in parts:
         name, text = part.split("\n", 1)
         reason, text = text.split("\n", 1) if text.startswith(MARK) else ("", text)
-        yield name, reason[len(MARK):], text
+        yield name, reason[len(MARK):] or (DIFFER_IF_NAMED.get(name, "") if guide_form.is_on() else ""), text
 
 
 def content(path):
@@ -62,7 +64,8 @@ def all_scripts(case):
         manual = f.read()
     node = case.node("n1")
     node.wait_ready()
-    program = [os.path.join(os.path.dirname(os.path.abspath(case.args.rqd)), "rqsql"), "http://127.0.0.1:%d" % node.http_port]
+    program = [os.path.join(os.path.dirname(os.path.abspath(case.args.rqd)), "rqsql"), guide_form.url(node)]
+    os.environ.update(guide_form.owner(node))
     count = 0
     for name, reason, text in scripts():
         if case.args.script not in name:
