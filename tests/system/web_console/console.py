@@ -15,8 +15,9 @@ import sys
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import guide_form
 from cases import HERE, arguments, main
-from web_console.console_access import access_management, activity_through_rq_proxy, database_owner, restricted_users, single_privileges
+from web_console.console_access import access_management, activity_through_rq_proxy, database_owner, new_owner, restricted_users, single_privileges
 from web_console.console_databases import named_databases
 from web_console.console_edits import exact_values, failed_commits, lost_answers, tables_made_for_a_load, the_right_cell
 from web_console.console_origins import origins_over_plain_http
@@ -136,6 +137,7 @@ def loads_again(text):
         (9007199254740993, VALUE, b"\0\xff", 2.0), (-9223372036854775808, "=1+1", None, 1.5)]
 
 
+@guide_form.plain
 def unenforced_foreign_keys(c):
     node = c.node("n1")
     node.wait_ready()
@@ -231,7 +233,17 @@ def data_in_and_out(c):
     b.press("dialog button", "Replace")
     b.wait("the backup is back", lambda: query(node, "SELECT count(*) FROM towns") == [(2,)])
 
-    # What runs is shown, and can be ended.
+
+@guide_form.plain
+def activity(c):
+    """What runs is shown, and can be ended."""
+    node = c.node("n1")
+    node.wait_ready()
+    execute(node, "CREATE TABLE towns(people)")
+    query(node, "SELECT sum(people) FROM towns")
+    console = console_of(c, node)
+    b = console.browser
+    b.one(".names a", "towns")
     answers = []
     endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n"
     asked = threading.Thread(target=lambda: answers.append(ask(node, "POST", "/db/query?level=none", [endless], 60)))
@@ -259,6 +271,7 @@ def data_in_and_out(c):
     wait_for("a sample of the node's reads, writes and requests", 60, has_all_figures, 0.5)    # it takes one every five seconds
 
 
+@guide_form.plain
 def cluster(c):
     nodes = c.started(3)
     led(nodes)
@@ -306,6 +319,7 @@ def cluster(c):
     c.check(console.rows() == [["7"]], "a read without a leader: %s" % console.rows())
 
 
+@guide_form.plain
 def with_a_witness(c):
     full = c.node("n1")
     full.wait_ready(60)
@@ -323,8 +337,11 @@ def with_a_witness(c):
     c.check(said.value_of_css_property("color") == "rgba(177, 40, 31, 1)", "writes on one disk aren't said in red")
     ask(full, "PUT", "/db/changes")
     b.one("table.disk tr[data-key=Changes]", "at 1.1 GB (-changes-limit)")
+    ask(full, "PUT", "/databases/shop")
+    b.one("table.disk tr[data-key=Changes]", "1 d after each write; change streams at 1.1 GB")
 
 
+@guide_form.plain
 def without_a_mouse(c):
     """By keyboard alone, and on a narrow screen: what has the focus keeps it, and no button is out of sight."""
     node = c.node("n1")
@@ -374,6 +391,7 @@ def without_a_mouse(c):
                                             "{ dataTransfer: { types: ['Files'] } }))"), "a dropped file")
 
 
+@guide_form.plain
 def who_may_only_read(c):
     node = c.node("n1", start=False)
     file = make_certificates(os.path.join(node.work_dir, "tls"))
@@ -411,6 +429,7 @@ def ready(node, ca):
         return False
 
 
+@guide_form.plain
 def turned_off(c):
     node = c.node("n1", "-http-console=false")
     node.wait_ready()
@@ -419,6 +438,7 @@ def turned_off(c):
         c.check(answer.status == 404 and b"turned off" in answer.body, "%s: %d %r" % (path, answer.status, answer.body))
 
 
+@guide_form.plain
 def pages_of_other_sites(c):
     """Chromium calls localhost and 127.0.0.1 two sites: a page of one can't write to the other."""
     node, open_node, any_node = c.node("n1"), c.node("n2", "-http-allow-origin", "https://app.example"), c.node("n3", "-http-allow-origin", "*")
@@ -463,8 +483,9 @@ def lacks(test):
 
 
 if __name__ == "__main__":
+    args = arguments(__doc__).parse_args()
     sys.exit(main([sql, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
                    the_past_of_a_table, changed_rows_of_a_whole_table, undo_of_a_request, tables_made_for_a_load, lost_answers, exact_values, the_right_cell,
-                   named_databases, unenforced_foreign_keys, files_are_read_alike, data_in_and_out, cluster, with_a_witness, without_a_mouse, who_may_only_read,
-                   access_management, restricted_users, database_owner, single_privileges, activity_through_rq_proxy,
-                   turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, arguments(__doc__).parse_args(), lacks))
+                   named_databases, unenforced_foreign_keys, files_are_read_alike, data_in_and_out, activity, cluster, with_a_witness, without_a_mouse, who_may_only_read,
+                   access_management, restricted_users, database_owner, *([new_owner] if guide_form.is_on() else []), single_privileges, activity_through_rq_proxy,
+                   turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, args, lacks))

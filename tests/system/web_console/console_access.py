@@ -3,8 +3,11 @@
 import json
 from urllib.parse import quote
 
+import guide_form
+import named_form
 import rqproxy
 from access.harness import ADMIN, ADMIN_PASSWORD, basic, bearer, grant, started, tool
+from cluster_nodes import ask
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.ui import Select
 from web_console.console_page import MARKUP, Console, console_of
@@ -50,6 +53,7 @@ def refused(b, opener, text, action, said, **fields):
     b.press("dialog button", "Cancel")
 
 
+@guide_form.plain
 def access_management(c):
     admin = started(c, enable=False)
     admin.sql("CREATE TABLE orders(id INTEGER PRIMARY KEY)", f"CREATE TABLE {QUOTED_MARKUP}(a)")
@@ -111,6 +115,7 @@ def access_management(c):
     c.check([left[name] for name in ("enabled", "users", "roles", "tokens")] == [False, 0, 1, 0], f"at the end: {left}")
 
 
+@guide_form.plain
 def restricted_users(c):
     """The nodes also admit anonymous clients, to /status. The console must not mistake their rights for the user's."""
     admin = started(c)
@@ -188,14 +193,11 @@ def restricted_users(c):
     c.check(not shown(b, "main button") and not b.complaints(), f"the buttons of the cluster: {shown(b, 'main button')}")
 
 
+@guide_form.plain
 def database_owner(c):
     admin = started(c)
     token = json.loads(tool(c, admin.node, "rqctl", "database", "create", "shop", "--owner", "shop", "--json").stdout)["owner"]["token"]
     b, url = c.browser(), f"http://{login('shop', token)}{admin.node.address()}"
-    b.open(url + "/console/")
-    c.check(" ui" in b.text("body").replace('"', ""), f"the denial names the permission: {b.text('body')}")
-    b.complaints()
-    tool(c, admin.node, "rqctl", "grant", "shop", "ui").check_returncode()
     console = Console(b, url)
     b.one(".empty button", "New table")
     c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup"], f"pages: {shown(b, 'nav a')}")
@@ -221,6 +223,7 @@ def database_owner(c):
     c.check(not complaints, f"the console sent a request that was refused: {complaints}")
 
 
+@guide_form.plain
 def single_privileges(c):
     """With any one privilege, no page that is offered sends a request that is refused."""
     admin, b = started(c), c.browser()
@@ -240,6 +243,7 @@ def single_privileges(c):
                 c.check(not faults, f"{page} with {privilege} on {table or 'all'} of {database}: {faults}")
 
 
+@guide_form.plain
 def activity_through_rq_proxy(c):
     """The proxy refuses requests about one node, and the page must say so."""
     admin = started(c)
@@ -248,6 +252,24 @@ def activity_through_rq_proxy(c):
     b.press(".statistics button", "Reset statistics")
     b.press("dialog button", "Reset")
     b.one(".statistics .error", "Cannot reset the statistics")
-    admin.json("PUT", "/databases/shop")
-    response = admin.on(rqproxy.started(c, [admin.node], "-database", "shop")).request("GET", "/console/")
-    c.check(response.status == 404 and b"use a node's address" in response.body, f"a proxy for one database: {response.status} {response.body[:200]}")
+
+
+def new_owner(c):
+    """On the guide's setup, each address of the database leads to its console. Nothing there fails, or names another database."""
+    node = c.node("n1")
+    node.wait_ready()
+    c.need(ask(node, "PUT", "/databases/payroll", {"owner": "payroll"}).status == 201, "another tenant")
+    b, own = c.browser(), rqproxy.started(c, [node], "-database", named_form.NAME)
+    for address in (node.address() + named_form.base(), node.address(), own.address()):
+        b.open("about:blank")
+        b.open(f"http://{login(guide_form.OWNER, guide_form.token(node))}{address}/")
+        b.one(".empty button", "New table")
+        c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup"], f"pages at {address}: {shown(b, 'nav a')}")
+        c.check([o.text for o in Select(b.one("select.database")).options] == [named_form.NAME], f"databases at {address}")
+        for page in shown(b, "nav a"):
+            b.press("nav a", page)
+            b.one("nav a[aria-current]", page)
+            b.driver.execute_async_script("fetch(`${location.origin}/console/rights`).then(() => requestIdleCallback(arguments[0]))")
+            faults = shown(b, "main .error, .notice") + [text for text in b.complaints() if "favicon" not in text]
+            c.check(not faults and "payroll" not in b.driver.page_source, f"{page} at {address}: {faults}")
+        c.check("--all" not in b.one(".transfer", "Saves only").text, "an administrator's command is suggested")

@@ -2,6 +2,7 @@
 
 import os
 
+import guide_form
 from http_api.base_urls import READ, WRITE, Base, create, started
 from web_console.console_page import console_of
 from web_console.console_past import type_time
@@ -15,6 +16,7 @@ def choose(b, name):
     b.wait("the page of " + name, lambda: b.js("location.search === arguments[0] && document.querySelector('select.database')?.value === arguments[1]", search, name))
 
 
+@guide_form.plain
 def named_databases(c):
     node = started(c)
     root, console = Base(node), console_of(c, node, page="sql")

@@ -4,6 +4,7 @@ import http.server
 import os
 import threading
 
+import guide_form
 from cluster_nodes import query
 from web_console.console_page import Console
 from web_console.path_proxy import PathProxy
@@ -43,6 +44,7 @@ class Site(http.server.ThreadingHTTPServer):
         self.server_close()
 
 
+@guide_form.plain
 def origins_over_plain_http(c):
     site, browser = Site(), c.browser()
     c.browsers.append(site)

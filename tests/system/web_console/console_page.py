@@ -2,6 +2,8 @@
 
 import atexit
 
+import guide_form
+import named_form
 from browser import Browser
 from cases import Case
 from web_console.path_proxy import PathProxy
@@ -46,16 +48,22 @@ class Console:
         return self.browser.wait("the cells of the rows", drawn)[0]
 
 
+def url_of(node, address, login):
+    """login: name:password@. On the guide's setup, the default is the owner, at the database's URL."""
+    if login or not guide_form.is_on():
+        return "http://" + login + address
+    return f"http://{guide_form.OWNER}:{guide_form.token(node)}@{address}{named_form.base()}"
+
+
 def console_of(c, node, login="", page="", **options):
-    """login: name:password@"""
-    return Console(c.browser(**options), "http://" + login + node.address(), page)
+    return Console(c.browser(**options), url_of(node, node.address(), login), page)
 
 
 def console_below(c, node, path, login=""):
     """The console through a proxy, and that proxy."""
     proxy = PathProxy(node, path)
     c.browsers.append(proxy)
-    return Console(c.browser(), "http://" + login + proxy.address), proxy
+    return Console(c.browser(), url_of(node, proxy.address, login)), proxy
 
 
 class BrowserCase(Case):

@@ -5,6 +5,7 @@ import json
 import time
 import zoneinfo
 
+import guide_form
 from cluster_nodes import ask, execute, query
 from web_console.console_page import MARKUP, console_below, console_of
 from web_console.console_rows import Rows
@@ -31,7 +32,9 @@ def write(node, *statements):
     return response["raft_index"]
 
 
+@guide_form.plain
 def the_past_of_a_table(c):
+    """Only the default database's history begins after its first write, so that the table exists at the slider's start."""
     node = c.node("n1")
     node.wait_ready()
     execute(node, "CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT, twice AS (id * 2))", ["INSERT INTO t(name) VALUES('stays'), ('old'), (?)", MARKUP])

@@ -86,7 +86,8 @@ def schema_forms(c):
     node = c.node("n1")
     node.wait_ready()
     execute(node, "CREATE TABLE parent(id INTEGER PRIMARY KEY)", "CREATE TABLE child(id INTEGER PRIMARY KEY, parent REFERENCES parent)", "CREATE VIRTUAL TABLE found USING fts5(body)",
-            "INSERT INTO child(parent) VALUES(1)", "CREATE INDEX child_parent ON child(parent)", "CREATE TRIGGER deleted AFTER DELETE ON child BEGIN SELECT 1; END")
+            "INSERT INTO parent VALUES(1)", "INSERT INTO child(parent) VALUES(1)",
+            "CREATE INDEX child_parent ON child(parent)", "CREATE TRIGGER deleted AFTER DELETE ON child BEGIN SELECT 1; END")
     console = console_of(c, node)
     b = console.browser
     console.page("Schema")

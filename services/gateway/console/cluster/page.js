@@ -36,17 +36,20 @@ function expiryOf(part, otherwise) {
 /** @param {any} part @param {string} flag */
 const atLimit = (part, flag) => (part?.size_limit ? `at ${bytes(part.size_limit)} (${flag})` : `at ${flag}`);
 
+/** The sums over all databases have no times of expiry, only the retention that they share. @param {number | undefined} ms */
+const afterRetention = (ms) => (ms ? `${seconds(ms / 1000).replace(/ 0 \w+$/, "")} after each write` : "after -history-time");
+
 /** The state of a service, without its log index: that is refreshed only once a minute. @param {any} service */
 const stateOf = (service) => (service.status || service.state).replace(/,? at (entry|index) \d+( of \d+)?/, "");
 
 /** What takes the disk space of a node: name, bytes, and when it expires. @param {any} store @returns {[string, number, string][]} */
 function diskUse(store) {
   const all = store.databases?.count + store.databases?.dropped > 0 ? store.all_databases : undefined;
-  const space = (all ?? store).space ?? {};
+  const space = (all ?? store).space ?? {}, aged = afterRetention(store.history?.time_limit_ms);
   return [
     [all ? "All databases" : "Database", space.database?.size ?? 0, ""],
-    ["History", space.history?.size ?? 0, expiryOf(space.history, all ? "after -history-time" : atLimit(store.history, "-history-limit"))],
-    ["Changes", space.changes?.size ?? 0, expiryOf(space.changes, all ? "after -history-time; change streams at -changes-limit" : atLimit(store.changes, "-changes-limit"))],
+    ["History", space.history?.size ?? 0, expiryOf(space.history, all ? aged : atLimit(store.history, "-history-limit"))],
+    ["Changes", space.changes?.size ?? 0, expiryOf(space.changes, all ? `${aged}; change streams ${atLimit(all.change_streams, "-changes-limit")}` : atLimit(store.changes, "-changes-limit"))],
     ["Old pages", space.old_pages?.size ?? 0, space.old_pages?.size ? "when open transactions and reads end" : ""],
     ["Write-ahead log", space.wal?.size ?? 0, ""],
     ["Raft log", store.raft?.log_size ?? 0, ""],

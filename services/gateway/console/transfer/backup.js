@@ -3,7 +3,7 @@ import { h } from "../base/dom.js";
 import { basePath, databaseName } from "../base/database.js";
 import { json, request } from "../base/api.js";
 import { bytes, seconds } from "../base/format.js";
-import { may, session } from "../base/session.js";
+import { grantedDatabases, may, session } from "../base/session.js";
 import { save } from "../table/export.js";
 import { Progress } from "./progress.js";
 
@@ -21,7 +21,8 @@ export class Backup {
     this.button = h("button.primary", { onclick: () => this.start() }, "Back up");
     this.progress = new Progress();
     this.element = h("section", {}, h("h2", {}, "Backup"),
-      h("p", {}, `Saves only the database ${databaseName || "default"}. To save all databases, run `, h("code", {}, "rqctl backup --all FILE"), "."),
+      h("p", {}, `Saves only the database ${databaseName || "default"}.`,
+        grantedDatabases() === null ? [" To save all databases, run ", h("code", {}, "rqctl backup --all FILE"), "."] : null),
       h("fieldset", {}, h("legend.hidden", {}, "Format"), this.forms),
       h("label.check", {}, this.packed, "Compress with gzip"), h("div.choice", {}, this.button), this.progress.element);
   }
