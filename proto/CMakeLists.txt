@@ -12,7 +12,7 @@ endforeach()
 set_source_files_properties(${generated_sources} PROPERTIES COMPILE_OPTIONS "-Wno-conversion;-Wno-shadow;-Wno-strict-prototypes")
 
 # By itself, for rqsql, which needs no Protobuf.
-add_library(rq_error_code STATIC error_code.c result_outline.c)
+add_library(rq_error_code STATIC error_code.c hints.c result_outline.c)
 target_include_directories(rq_error_code PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_error_code PUBLIC rq_base)
 

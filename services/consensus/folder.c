@@ -128,7 +128,7 @@ static void say_what_was_found(const consensus *c, const founding *f) {
                 rq_log_notice("Node \"%s\" is in no cluster yet: waiting for %" PRIu32 " nodes to be there",
                               c->identity.node_id, c->o.config.bootstrap_expect);
         else if (f->founded)
-                rq_log_event(LOG_NOTICE, RQ_MSG_FORMED, "Founded cluster %s of node \"%s\"",
+                rq_log_event(LOG_NOTICE, RQ_MSG_FORMED, "Bootstrapped cluster %s with node \"%s\"",
                              rq_uuid_text(&c->identity.database_id, cluster), c->identity.node_id);
         else
                 rq_log_info("Node \"%s\" of cluster %s, log from index %" PRIu64 " to %" PRIu64 ", term %" PRIu64,

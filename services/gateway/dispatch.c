@@ -30,6 +30,7 @@
 #include "request/answers.h"
 #include "request/audit.h"
 #include "request/permit.h"
+#include "request/reasons.h"
 #include "request/warnings.h"
 #include "session/named.h"
 
@@ -53,6 +54,7 @@ static void answer_method(http_conn *conn, const endpoint *e) {
         const http_head head = { .status = 405, .error = ERROR_METHOD_NOT_ALLOWED,
                                  .content_type = e->json ? API_JSON : NULL,
                                  .allow = route_allow(endpoint_methods(e), allow) };
+        reason_add(conn, "this path does not take this method. Use one that the Allow header lists");
         http_answer(conn, &head, (rq_bytes) {0}, (rq_bytes) {0});
 }
 
@@ -81,6 +83,13 @@ static void answer_forbidden(http_conn *conn, const endpoint *e, const failure_a
         RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
         http_head head = { .status = refusal->status, .error = refusal->error, .retry_after_s = refusal->retry_after_s,
                            .authenticate = refusal->status == 401 };
+        const char *slash = refusal->status == 403 ? reason_of_missing_slash(conn) : NULL;
+        reason_add_for(conn, refusal->text);
+        if (slash != NULL) { /* the JDBC driver shows only the body */
+                (void) rq_buf_printf(&document, "%s; %s", refusal->text, slash);
+                http_refuse_with(conn, head, document.size > 0 ? (const char *) document.data : refusal->text);
+                return;
+        }
         if (refusal->status != 403 || !endpoint_speaks_hrana(e)) {
                 http_refuse_with(conn, head, refusal->text);
                 return;
@@ -540,6 +549,7 @@ static void on_headers(void *arg, http_conn *conn) {
                 return;
         }
         if (params_parse(query != NULL ? query + 1 : path, query_size, &p, problem) < 0) {
+                reason_add_for(conn, problem);
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
                 return;
         }
@@ -559,7 +569,7 @@ static void on_headers(void *arg, http_conn *conn) {
         }
         const endpoint *e = endpoint_find(rq_bytes_of(path, path_size), request->method);
         if (e == NULL) {
-                http_refuse(conn, 404, ERROR_NOT_FOUND, p.base_bytes > 0 ? DATABASE_REQUEST_NO_PATH : "");
+                database_request_refuse_path(conn, &p, rq_bytes_of(path, path_size));
                 return;
         }
         http_conn_count_as(conn, (unsigned) endpoint_index(e) + 1);

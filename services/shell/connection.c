@@ -87,10 +87,11 @@ static rq_err take_timeout(session *s, const char *text) {
         return RQ_OK;
 }
 
-/* http://host, or host:port. Other words are SQL, or a mistake. */
+/* scheme://host, or host:port. Other words are SQL, or a mistake. */
 static bool is_address(const char *word) {
         const char *colon = strrchr(word, ':');
-        if (strncasecmp(word, "http://", 7) == 0 || strncasecmp(word, "https://", 8) == 0)
+        const char *scheme_end = word + strspn(word, "abcdefghijklmnopqrstuvwxyzHTPS+");
+        if (scheme_end != word && strncmp(scheme_end, "://", 3) == 0)
                 return true;
         return colon != NULL && colon != word && colon[1] != '\0' &&
                strspn(colon + 1, "0123456789") == strlen(colon + 1) && strpbrk(word, " \t\r\n;'\"(/") == NULL;
@@ -213,11 +214,12 @@ static rq_err set_prefix(session *s, rq_bytes path) {
 /* https://user:password@host:port/prefix, //host:port, host:port. Whatever it doesn't name is left to flags and
  * defaults. is_implied: the text is from the environment. */
 static rq_err take_url(session *s, wanted *w, const char *text, bool is_implied) {
-        const char *source = is_implied ? "RQLITE_HOST" : "the node";
         const char *rest = strstr(text, "//");
         const bool has_scheme = rest != NULL && rest != text, is_https = strncasecmp(text, "https://", 8) == 0;
         if (has_scheme && !is_https && strncasecmp(text, "http://", 7) != 0) {
-                session_usage_error(s, "%s is %s, but must have the form http://HOST:PORT", source, text);
+                session_usage_error(s, "%s begins with %.*s//, but must have the form http://HOST:PORT, or https:// "
+                                    "if it has TLS. Change the scheme, and keep the rest",
+                                    is_implied ? "RQLITE_HOST" : "the URL", (int) (rest - text), text);
                 return RQ_EINVAL;
         }
         if (has_scheme && !w->scheme)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "advice.h"
 #include "base/cleanup.h"
 #include "base/json_text.h"
 #include "base/utf8.h"
@@ -145,6 +146,7 @@ typedef struct showing {
         bool open;              /* the writer has begun */
         FILE *paged;            /* where it writes, if a pager follows */
         bool failed;            /* a statement has */
+        char missing_table[ADVICE_TABLE_BYTES];
 } showing;
 
 static void end_rows(showing *v, bool complete) {
@@ -199,13 +201,16 @@ static void set_look_ahead(showing *v) {
         v->stream.rows_bytes = v->s->style.form <= ROWS_MARKDOWN ? LOOK_AHEAD_BYTES : PIECE_BYTES;
 }
 
-/* Shows where in its text the statement at hand is wrong, if the node says so. */
-static void say_place(const showing *v, const json_value *offset) {
+/* Shows where in its text the statement at hand is wrong, if the node says so, and a hint. */
+static void explain_error(showing *v, rq_bytes error, const json_value *offset) {
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf copy = {0};
         const json_value *root = NULL, *statement;
-        if (offset == NULL || offset->kind != JSON_NUMBER || offset->text.size > 10 ||
-            rq_buf_printf(&copy, "[%.*s]", (int) v->sql->statements.size, (const char *) v->sql->statements.data) < 0 ||
+        if (offset == NULL || offset->kind != JSON_NUMBER || offset->text.size > 10) {
+                advice_on_statement(v->s, error, (rq_bytes) {0}, v->missing_table);
+                return;
+        }
+        if (rq_buf_printf(&copy, "[%.*s]", (int) v->sql->statements.size, (const char *) v->sql->statements.data) < 0 ||
             answer_tree_read(&tree, &copy, JSON_NO_BLOBS, &root) < 0)
                 return;
         statement = root->first;
@@ -213,8 +218,10 @@ static void say_place(const showing *v, const json_value *offset) {
                 statement = statement->next;
         if (statement != NULL && statement->kind == JSON_ARRAY) /* with parameters */
                 statement = statement->first;
-        if (statement != NULL)
-                place_put(stderr, statement->text, strtoul((const char *) offset->text.data, NULL, 10));
+        if (statement == NULL)
+                return;
+        place_put(stderr, statement->text, strtoul((const char *) offset->text.data, NULL, 10));
+        advice_on_statement(v->s, error, statement->text, v->missing_table);
 }
 
 /* Whether the node's own rules, its limits or other clients are in the way, where sqlite3 has none. */
@@ -258,7 +265,7 @@ static rq_err on_end(void *arg, rq_buf *text) {
                 session_error(s, "%.*s%s", (int) error->text.size, (const char *) error->text.data,
                               remedy_for(s, error->text));
         if (error != NULL)
-                say_place(v, json_member(result, "offset"));
+                explain_error(v, error->text, json_member(result, "offset"));
         if (is_refusal(result) && !v->sql->tunes)
                 session_stop_script(s);
         v->result++;
@@ -388,6 +395,7 @@ static long end_showing(showing *v, const http_answer *answer, bool answered, do
                 session_refused(s, answer, sql->may_write);
         if (answered && sql->transaction && v->failed)
                 session_error(s, "nothing of the transaction was done");
+        advice_on_table(s, v->missing_table); /* after an error, no other request is under way */
         result_stream_done(&v->stream);
         flush_output(s);
         return answer->status;

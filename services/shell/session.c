@@ -7,8 +7,10 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "advice.h"
 #include "base/cleanup.h"
 #include "base/json_text.h"
+#include "hints.h"
 #include "show/text.h"
 
 static bool takes_colour(int fd) {
@@ -143,6 +145,8 @@ void session_refused(session *s, const http_answer *answer, bool may_write) {
         }
         if (answer->cancelled) {
                 session_error(s, "cancelled%s", may_write ? "; a write may still have been applied" : "");
+        } else if (advice_is_raft_port(s, answer)) {
+                session_error(s, "%s: " HINT_RAFT_PORT, s->http.hosts[s->http.host]);
         } else if (answer->status == 0) {
                 session_error(s, "%s%s", answer->problem,
                               answer->sent && may_write ? "; it is unknown whether a write was applied" : "");
@@ -178,6 +182,7 @@ void session_refused(session *s, const http_answer *answer, bool may_write) {
                 session_error_with_code(s, code, "%.*s%s(%ld)%s", size, (const char *) answer->body.data,
                                         size > 0 ? " " : "the node refused ", answer->status, remedy_of(s, answer));
         }
+        advice_on_refusal(s, answer);
         s->abandon = s->abandon || answer->cancelled;
         s->stop = s->stop || (answer->cancelled && !s->interactive);
         if (may_write)

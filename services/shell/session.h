@@ -82,6 +82,8 @@ typedef struct session {
         bool has_no_script;             /* rqctl: no statement follows a command */
         bool unpaged;                   /* .watch shows one result after the other */
         unsigned schema_version;        /* rises when tables may have changed */
+        uint32_t last_hint;             /* advice.h: its checksum */
+        unsigned table_searches;        /* likewise */
         bool (*is_damaged)(const char *path, rq_buf *finding); /* checks the file of a backup; NULL: nothing does */
 } session;
 

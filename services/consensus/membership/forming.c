@@ -285,7 +285,7 @@ static void found(forming *f, membership *members) {
         else
                 r = founding_adopt(f->o.io, f->o.dir_fd, f->o.dir_path, &f->o.self, rq_buf_bytes(&record));
         if (r >= 0)
-                rq_log_event(LOG_NOTICE, RQ_MSG_FORMED, "Founded cluster %s of %u nodes",
+                rq_log_event(LOG_NOTICE, RQ_MSG_FORMED, "Bootstrapped cluster %s of %u nodes",
                              rq_uuid_text(&database_id, cluster), members->count);
         finish_with(f, r);
 }
@@ -357,7 +357,7 @@ rq_err forming_found(forming *f, const peer_hello *from, bool virgin, rq_bytes r
         }
         rq_err r = founding_adopt(f->o.io, f->o.dir_fd, f->o.dir_path, &f->o.self, record);
         if (r >= 0)
-                rq_log_event(LOG_NOTICE, RQ_MSG_FORMED, "Took part in the founding by node \"%s\" at %s", from->node_id,
+                rq_log_event(LOG_NOTICE, RQ_MSG_FORMED, "Joined the bootstrap led by node \"%s\" at %s", from->node_id,
                              from->raft_addr);
         finish_with(f, r);
         return RQ_OK;

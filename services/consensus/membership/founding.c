@@ -482,7 +482,7 @@ rq_err founding_adopt(const log_io *io, int dir_fd, const char *dir_path, const 
         if (r < 0 || !rq_uuid_equal(&now.disk_uuid, &self->disk_uuid))
                 return refuse(dir_path, IDENTITY_NAME, "it is not what it was");
         if (founding_decode(record, &database_id, &members) < 0 || !lists(&members, &now))
-                return rq_log_error(RQ_EINVAL, "Cannot join a cluster whose founding doesn't list this node");
+                return rq_log_error(RQ_EINVAL, "Cannot join a cluster that was bootstrapped without this node");
         if (rq_uuid_equal(&now.database_id, &database_id))
                 return RQ_OK;
         r = rq_uuid_is_zero(&now.database_id) ? check_unformed(io, dir_fd, dir_path, &now.disk_uuid)

@@ -259,9 +259,15 @@ static void on_readable(void *arg) {
                 peer_link_close(link, r);
 }
 
+static void flush(void *arg);
+
+/* A node that dials with TLS recognizes a plain port by its HELLO, which must leave before the link is refused. */
 static void on_open(void *arg) {
         peer_link *link = arg;
-        rq_task_post(&link->flush);
+        if (peer_link_is_tls(link))
+                rq_task_post(&link->flush);
+        else
+                flush(link);
 }
 
 static void on_drained(void *arg) {

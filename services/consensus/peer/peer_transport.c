@@ -10,6 +10,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "hints.h"
 #include "peer/peer_frame.h"
 
 enum {
@@ -19,6 +20,7 @@ enum {
         DECRYPT_BYTES        = 64 * 1024,
         HANDSHAKE_SHARE      = 4,           /* of the loop's time: one part in so many */
         STRANGER_PAUSE_US    = 2000,        /* while others go first */
+        SILENCE_US           = 200000,      /* then a plain port says HELLO first, as before version 0.6 */
         PROBLEM_BYTES        = 256,
         TLS_ALERT            = 0x15,        /* first bytes of TLS records: RFC 8446, 5.1 */
         TLS_HANDSHAKE        = 0x16,
@@ -43,7 +45,7 @@ struct peer_transport {
         BIO_METHOD *method;
         struct evbuffer *clear;     /* decrypted input */
         rq_buf cipher;              /* encrypted output on its way to the socket */
-        rq_timer pace;
+        rq_timer pace;              /* without TLS, it ends LISTENING */
         bool cipher_lost;
         char problem[PROBLEM_BYTES];
 };
@@ -255,8 +257,19 @@ static void step_handshake(peer_transport *t) {
         }
 }
 
+static void open_plain(peer_transport *t) {
+        become_open(t);
+        if (t->state != OPEN)
+                return;
+        peer_transport_want(t, t->wanted, t->ahead);
+        if (!t->deaf && evbuffer_get_length(raw_input(t)) > 0)
+                t->handlers->on_readable(t->owner);
+}
+
 static void on_pace(void *arg) {
         peer_transport *t = arg;
+        if (t->state == LISTENING && !t->deaf)
+                open_plain(t);
         if (t->state == HANDSHAKING && !t->deaf)
                 step_handshake(t);
 }
@@ -279,11 +292,26 @@ static rq_err begin_tls(peer_transport *t, const char *host) {
 
 /* --- listening first ----------------------------------------------------------- */
 
+/* The response is a constant, and the request is never parsed. */
+static void refuse_http(peer_transport *t) {
+        char response[320];
+        const int size = snprintf(response, sizeof response,
+                                  "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\n"
+                                  "X-Rq-Error: INVALID_REQUEST\r\nConnection: close\r\nContent-Length: %zu\r\n\r\n%s\n",
+                                  strlen(HINT_RAFT_PORT) + 1, HINT_RAFT_PORT);
+        (void) push(t, (const uint8_t *) response, (size_t) size);
+        fail(t, RQ_EPROTO, NULL);
+}
+
 static void judge_first_byte(peer_transport *t) {
         uint8_t first;
         if (evbuffer_copyout(raw_input(t), &first, 1) != 1)
                 return;
-        if (first == TLS_HANDSHAKE && !t->known && t->security->strange_count >= PEER_STRANGE_HANDSHAKES_MAX) {
+        if (first >= 'A' && first <= 'Z') { /* a method of HTTP; no node begins so */
+                refuse_http(t);
+        } else if (t->security->tls == NULL) {
+                open_plain(t);
+        } else if (first == TLS_HANDSHAKE && !t->known && t->security->strange_count >= PEER_STRANGE_HANDSHAKES_MAX) {
                 fail(t, RQ_EFULL, "too many TLS handshakes from addresses where no member is are under way");
         } else if (first == TLS_HANDSHAKE) {
                 t->strange = !t->known;
@@ -295,11 +323,7 @@ static void judge_first_byte(peer_transport *t) {
         } else if (first != (PEER_MAGIC & 0xff)) {
                 fail(t, RQ_EPROTO, NULL);
         } else if (t->security->transition) {
-                become_open(t);
-                if (t->state == OPEN) {
-                        peer_transport_want(t, t->wanted, t->ahead);
-                        t->handlers->on_readable(t->owner);
-                }
+                open_plain(t);
         } else {
                 (void) push(t, no_plain_here, sizeof no_plain_here);
                 fail(t, RQ_EPROTO,
@@ -361,16 +385,23 @@ peer_transport *peer_transport_free(peer_transport *t) {
         return NULL;
 }
 
+static rq_err limit_silence(peer_transport *t) {
+        const rq_err r = rq_timer_init(&t->pace, t->loop, on_pace, t);
+        if (r >= 0)
+                rq_timer_set(&t->pace, SILENCE_US);
+        return r;
+}
+
 static rq_err begin(peer_transport *t, const peer_transport_options *options) {
         t->state = OPEN;
-        if (options == NULL || options->security->tls == NULL || (options->host != NULL && options->plain))
+        if (options == NULL || (options->host != NULL && (options->security->tls == NULL || options->plain)))
                 return RQ_OK;
         t->security = options->security;
         t->dialled = options->host != NULL;
         t->known = t->dialled || options->known;
         if (!t->dialled) {
                 t->state = LISTENING;
-                return RQ_OK;
+                return t->security->tls == NULL ? limit_silence(t) : RQ_OK;
         }
         rq_err r = begin_tls(t, options->host);
         if (r >= 0)

@@ -1,8 +1,9 @@
 /* Carries the bytes of one link over a connected socket, plain or with TLS. Knows nothing of
  * frames. Belongs to the loop's thread.
  *
- * The side that dials knows what it wants. The side that accepts tells TLS from plain by the first
- * byte, and says nothing before. The handshakes of all links together get a quarter of the loop's
+ * The side that dials knows what it wants. The side that accepts tells TLS, plain and HTTP apart by the first
+ * byte, and says nothing before, unless it has no TLS and the other side stays silent. HTTP gets status 400.
+ * The handshakes of all links together get a quarter of the loop's
  * time, so that a flood of them delays nothing but other handshakes. Handshakes from known
  * addresses come first. Of the others only some are under way at a time. */
 #ifndef RQ_CONSENSUS_PEER_TRANSPORT_H

@@ -6,6 +6,7 @@
 #include "cluster/operation.h"
 #include "core/param_warnings.h"
 #include "database_mark.h"
+#include "request/reasons.h"
 #include "session/named.h"
 
 extern const endpoint_functions console_endpoint;
@@ -40,6 +41,11 @@ bool database_request_take(http_conn *conn, char **path, size_t *size, params *p
         return true;
 }
 
+static void refuse_parameter(http_conn *conn, const char *problem) {
+        reason_add_for(conn, problem);
+        http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
+}
+
 bool database_request_check(http_conn *conn, const endpoint *e, const params *p) {
         const endpoint_scope scope = endpoint_scope_of(e);
         char problem[PARAM_WARNING_BYTES];
@@ -50,10 +56,36 @@ bool database_request_check(http_conn *conn, const endpoint *e, const params *p)
                             "use a node's address instead");
         else if (e->functions != &console_endpoint && /* its page reads ?database= */
                  param_warnings_refuse(p, e->functions == &backup_endpoint, problem))
-                http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
+                refuse_parameter(conn, problem);
         else
                 return true;
         return false;
+}
+
+/* Without the final slash, a client replaces or extends the name: /databases/v2/pipeline, /databases/shopdb/query */
+static bool may_lack_slash(rq_bytes name) {
+        static const char *const ends[] = { "db", "v1", "v2", "v3", "v3-protobuf" };
+        for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
+                const size_t size = strlen(ends[i]);
+                if (name.size >= size && memcmp(name.data + name.size - size, ends[i], size) == 0)
+                        return true;
+        }
+        return false;
+}
+
+void database_request_refuse_path(http_conn *conn, const params *p, rq_bytes path) {
+#define BELOW_BASE "no such path below a database's base URL. "
+#define SQL_PATHS  "SQL goes to /db/query, /db/execute or /db/request, after /databases/NAME for a named database"
+        const bool has_prefix = path.size > 1 && memmem(path.data + 1, path.size - 1, "/db/", 4) != NULL;
+        reason_add(conn, has_prefix && p->base_bytes == 0
+                                 ? "no such path. A database's base URL is /databases/NAME/, as in "
+                                   "/databases/NAME/db/query"
+                                 : "no such path. " SQL_PATHS);
+        http_refuse(conn, 404, ERROR_NOT_FOUND,
+                    p->base_bytes == 0                 ? ""
+                    : may_lack_slash(p->database_name) ? BELOW_BASE "A base URL is /databases/NAME/, with the final "
+                                                                    "slash"
+                                                       : BELOW_BASE SQL_PATHS);
 }
 
 const char *database_request_name(const exchange *ex) {

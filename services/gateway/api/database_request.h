@@ -5,9 +5,6 @@
 #include "cluster/database_names.h"
 #include "request/endpoint.h"
 
-#define DATABASE_REQUEST_NO_PATH \
-        "no such path below a database's base URL. A base URL is /databases/NAME/, with the final slash"
-
 /* Whether the request may name a database at all. */
 static inline bool database_request_is_possible(const http_request *request, const char *path, size_t size) {
         return request->namespaces.size > 0 || request->websocket_key.size > 0 ||
@@ -20,6 +17,9 @@ bool database_request_take(http_conn *conn, char **path, size_t *size, params *p
 
 /* For a request with p->database_name: whether the endpoint serves it, with these parameters. False: it was refused. */
 bool database_request_check(http_conn *conn, const endpoint *e, const params *p);
+
+/* Responds with 404 to a path that no endpoint has. path: what follows the base URL, if there is one. */
+void database_request_refuse_path(http_conn *conn, const params *p, rq_bytes path);
 
 /* The name of params.database, once that is set. */
 const char *database_request_name(const exchange *ex);

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/idempotency.h"
+#include "cluster/sql_reasons.h"
 #include "compat_0_3.h"
 #include "json/json_seconds.h"
 #include "record.h"
@@ -142,6 +143,8 @@ static void pass_on_json(exchange *ex, const result_header *result, rq_bytes pie
                 size_t tail_size = write_tail(ex, result, tail);
                 bool streaming = ex->state == EX_STREAMING;
                 head.error = result->status.request_error;
+                if (result->status.error != ERROR_NONE && !streaming)
+                        sql_reason_add(ex, result->status.error, piece);
                 exchange_free(ex);
                 if (streaming)
                         http_answer_end(conn, piece, rq_bytes_of(tail, tail_size));

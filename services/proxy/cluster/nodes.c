@@ -241,7 +241,8 @@ static void on_no_response(node *n, const upstream_failure *failure) {
         const bool has_untried = give_up_address(n);
         n->was_probed |= !has_untried;
         forget_identity(n);
-        report(n, failure->is_tls ? NODE_REJECTED : NODE_DOWN, false, "%s", failure->problem);
+        report(n, failure->is_tls ? NODE_REJECTED : NODE_DOWN, false, "%s%s", failure->problem,
+               strstr(failure->problem, "is not trusted") != NULL ? ". Pass the nodes' CA with -ca-cert FILE" : "");
         end_probe(n);
         if (has_untried)
                 probe_soon(n, 0);

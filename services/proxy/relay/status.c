@@ -1,6 +1,7 @@
 #include "relay/status.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/cleanup.h"
 #include "base/hex.h"
@@ -113,13 +114,22 @@ static void respond_document(proxy *p, http_conn *conn) {
                                                  .nosniff = true }, rq_bytes_text(text), rq_bytes_text("\n"));
 }
 
+/* Any client that the proxy cannot serve is told the same problem. */
+static void refuse_unready(const proxy *p, http_conn *conn) {
+        const node *worst = nodes_worst(p->nodes);
+        char text[640];
+        (void) snprintf(text, sizeof text, "no node is healthy; see /proxy/status%s%.500s",
+                        worst != NULL ? ". A node's problem: " : "", worst != NULL ? worst->problem : "");
+        http_refuse(conn, 503, ERROR_UNAVAILABLE, text);
+}
+
 void status_respond(proxy *p, http_conn *conn, traffic_kind kind) {
         if (kind == TRAFFIC_PROXY_STATUS)
                 respond_document(p, conn);
         else if (kind == TRAFFIC_PROXY_UNKNOWN)
                 http_refuse(conn, 404, ERROR_NOT_FOUND, "rq-proxy has /proxy/status, /proxy/readyz and /proxy/livez");
         else if (kind == TRAFFIC_PROXY_READY && roster_healthy_count(&p->nodes->roster) == 0)
-                http_refuse(conn, 503, ERROR_UNAVAILABLE, "no node is healthy; see /proxy/status");
+                refuse_unready(p, conn);
         else
                 http_answer(conn, &(http_head) { .status = 200, .content_type = "text/plain; charset=utf-8" },
                             rq_bytes_text("ok\n"), (rq_bytes) {0});

@@ -626,7 +626,7 @@ def an_older_member_refuses_it(c):
     founders[2].command[-1:-1] = ["-witness"]
     founders.start()
     c.check(founders[2].log_says("which knows no witness"), "the founding doesn't say why it waits")
-    c.stays("older nodes found no cluster with it", 1.0, lambda: not any("Founded" in n.log() for n in founders))
+    c.stays("older nodes found no cluster with it", 1.0, lambda: not any(word in n.log() for word in ("Founded", "Bootstrapped") for n in founders))
 
 
 def the_full_nodes_lose_each_other(c):
