@@ -187,6 +187,7 @@ static void show_state(applier *a, const store_state *state) {
         atomic_store_explicit(&a->database_id[1], halves[1], memory_order_relaxed);
         atomic_store_explicit(&a->level, state->feature_level, memory_order_relaxed);
         files_set_level(a->files, state->feature_level);
+        atomic_store_explicit(&a->changed_index, store_state_changed_index(state), memory_order_release);
         atomic_store(&a->lo, state->index);
 }
 
@@ -526,6 +527,7 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                 b->load.open = false;
         else
                 load_other_entry(&b->load, rec->header.clock_us);
+        statements_set_changed_index(a->entry.statements, store_state_changed_index(&b->next));
         if (rec->header.kind == RECORD_SQL)
                 r = entry_run(&a->entry, &rec->header, rec->body, b->alone, b->wanted, b->wanted_arg, &b->out->json,
                               &outcome);
@@ -932,6 +934,7 @@ uint64_t applier_stuck_index(const applier *a) { return a->obstacle.stuck_index;
 const store_state *applier_state(const applier *a) { return &a->state; }
 uint64_t applier_hi(const applier *a) { return atomic_load(&a->entry.hi); }
 uint64_t applier_lo(const applier *a) { return atomic_load(&a->lo); }
+uint64_t applier_changed_index(const applier *a) { return atomic_load(&a->changed_index); }
 
 rq_uuid applier_database_id(const applier *a) {
         const uint64_t halves[2] = { atomic_load(&a->database_id[0]), atomic_load(&a->database_id[1]) };

@@ -148,6 +148,7 @@ const struct rowid_conflicts *applier_rowid_conflicts(const applier *a); /* any 
 /* For readers (hazard 21): hi is raised before the COMMIT of an entry, lo after it. Any thread. */
 uint64_t applier_hi(const applier *a);
 uint64_t applier_lo(const applier *a);
+uint64_t applier_changed_index(const applier *a); /* store_state_changed_index(), as of lo or later. Any thread */
 rq_uuid applier_database_id(const applier *a); /* zero: nothing was ever applied */
 /* The last entry of this run that changed the schema, or tried to; set before the entry's COMMIT. Any thread. */
 uint64_t applier_schema_index(const applier *a);

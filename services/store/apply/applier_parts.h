@@ -54,7 +54,7 @@ struct applier {
         _Atomic uint64_t used_bytes;
         _Atomic uint64_t forgotten_us;
         atomic_bool foreign_keys; /* for readers; set before lo reaches the entry that switches them */
-        _Atomic uint64_t settings_index;
+        _Atomic uint64_t settings_index, changed_index;
         _Atomic uint32_t level;
         _Atomic uint64_t lo; /* hi is in entry */
         _Atomic uint64_t database_id[2]; /* the state's, for readers; 0 until lo has risen from 0 */

@@ -165,6 +165,8 @@ void branch_set_size_limit(branch *b, uint64_t limit) {
 }
 
 past_db *branch_db(const branch *b) { return b->db; }
+uint64_t branch_index(const branch *b) { return b->index; }
+
 uint64_t branch_bytes(const branch *b) { return past_db_own_bytes(b->db) + change_log_span_get(b->changes).bytes; }
 change_log *branch_changes(const branch *b) { return b->changes; }
 rq_bytes branch_answer(const branch *b) { return json_bytes(b->context.json); }
@@ -269,6 +271,7 @@ static const char *run(branch *b, const Rq__Request *query, uint64_t seed, bool 
         entry.statements = query->statements;
         entry.mode = query->request_mode ? RQ__SQL_MODE__SQL_REQUEST : RQ__SQL_MODE__SQL_EXECUTE;
         entry.render = query->render;
+        statements_set_changed_index(c->statements, b->index);
         b->index += !request_reads_only(query);
         b->run = (request_run) { .c = c, .entry = &entry, .json = is_trial ? NULL : c->json, .flush = flush,
                                  .alone = !is_trial, .is_nested = is_trial,

@@ -28,6 +28,7 @@ void branch_set_foreign_keys(branch *b, bool enforced);
 void branch_set_size_limit(branch *b, uint64_t limit);
 
 past_db *branch_db(const branch *b);
+uint64_t branch_index(const branch *b); /* of its last request that could write */
 uint64_t branch_bytes(const branch *b); /* of its own pages and its recorded changes */
 
 /* The branch's requests that write are its entries, and count from 1. Any thread. */

@@ -267,6 +267,7 @@ const result_status *db_reader_status(const db_reader *r) { return json_status(r
 const char *db_reader_problem(const db_reader *r) { return r->problem; }
 void db_reader_set_room(db_reader *r, db_read_room room) { r->room = room; }
 void db_reader_set_waited(db_reader *r, uint64_t waited_us) { r->waited_us = waited_us; }
+void db_reader_set_changed_index(db_reader *r, uint64_t index) { statements_set_changed_index(r->statements, index); }
 void db_reader_interrupt(db_reader *r) { sqlite3_interrupt(r->db); }
 
 static rq_bytes sql_of(const Rq__Statement *s) { return rq_bytes_of(s->sql.data, s->sql.len); }
@@ -719,6 +720,8 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
 
         copy_answer_prepare(r->files, query);
         renew_statistics(r);
+        if (r->past == NULL)
+                statements_set_changed_index(r->statements, applier_changed_index(r->applier));
         statements_hide_answers(r->statements, request_hides_answers(query));
         statements_set_rights(r->statements, request_rights(query));
         json_begin(r->json, &options);

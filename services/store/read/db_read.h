@@ -54,6 +54,9 @@ void db_reader_set_room(db_reader *r, db_read_room room);
 /* Says how long the next query has waited already, for the journal. */
 void db_reader_set_waited(db_reader *r, uint64_t waited_us);
 
+/* For PRAGMA data_version in a past state or a branch. */
+void db_reader_set_changed_index(db_reader *r, uint64_t index);
+
 /* Runs the query on a thread that may not wait. True: db_reader_json() has the whole answer, of at
  * most bytes_max, and *ret_index is set. False: the query isn't known to be quick, or wasn't after
  * all, and nothing came of it. At the worst that took about DB_TRY_US. */

@@ -25,7 +25,7 @@ static Rq__BranchOperation__Step step_of(const past_job *job) {
 }
 
 /* Each read has a connection of its own. */
-static rq_err read_from(const database *d, past_job *job, past_db *db, uint64_t index) {
+static rq_err read_from(const database *d, past_job *job, past_db *db, uint64_t index, uint64_t changed_index) {
         db_reader *reader;
         const rq_err r = db_reader_new_past(d->files, d->applier, db, index, &reader);
         if (r < 0) {
@@ -34,6 +34,7 @@ static rq_err read_from(const database *d, past_job *job, past_db *db, uint64_t 
                                ? say(job, RQ_ECANCELED, "", "this node has lost that state: ask another one")
                                : say(job, RQ_EIO, "cannot open the past state: ", rq_err_text(r));
         }
+        db_reader_set_changed_index(reader, changed_index);
         job->read(job->arg, reader);
         (void) db_reader_free(reader);
         return RQ_OK;
@@ -60,7 +61,7 @@ static rq_err read_past(const database *d, past_job *job) {
         if (r >= 0 && is_for_fork(job->query) && !past_ask_is_complete(d->files, d->applier, job->query->as_of, db))
                 r = refuse_incomplete(job, db, index);
         if (r >= 0)
-                r = read_from(d, job, db, index);
+                r = read_from(d, job, db, index, index);
         (void) past_db_close(db);
         return r;
 }
@@ -132,7 +133,7 @@ static rq_err use_branch(const database *d, past_job *job) {
         else if (step == RQ__BRANCH_OPERATION__STEP__WRITE)
                 r = write_to(d, job, b, &why_ended);
         else
-                r = read_from(d, job, branch_db(b), 0);
+                r = read_from(d, job, branch_db(b), 0, branch_index(b));
         branches_give_back(d->branches, b, why_ended);
         return r;
 }

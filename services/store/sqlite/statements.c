@@ -13,6 +13,7 @@
 #include "core/sql_vector_index.h"
 #include "record.h"
 #include "sqlite/authorizer.h"
+#include "sqlite/data_version.h"
 #include "sqlite/extensions.h"
 #include "sqlite/sqlite_memory.h"
 #include "sqlite/sqlite_uses.h"
@@ -35,7 +36,7 @@ struct statements {
         char problem[REFUSAL_BYTES];
         cached_statement *loose; /* a prepared statement that isn't cached; it is finalized at release */
         bool trusted_only;
-        uint64_t schema_index;
+        uint64_t schema_index, changed_index;
         cached_statement *last_trusted; /* since trusted_begin; NULL: the last one asked for wasn't trusted */
         rights rights;
         bool searches_vectors; /* the running statement of a restricted client names vector_top_k() */
@@ -52,7 +53,8 @@ rq_err statements_new(sqlite3 *db, statements_rules rules, const extensions *e, 
         s->followed_level = RECORD_FEATURE_LEVEL;
         statement_cache_init(&s->cache);
         rq_err r = authorizer_init(&s->authorizer, db, rules, e);
-        if (r >= 0 && sqlite3_set_clientdata(db, client_data_name, s, NULL) != SQLITE_OK)
+        if (r >= 0 && (sqlite3_set_clientdata(db, client_data_name, s, NULL) != SQLITE_OK ||
+                       data_version_install(db, &s->changed_index) != SQLITE_OK))
                 r = RQ_ENOMEM;
         if (r < 0) {
                 (void) statements_free(s);
@@ -69,6 +71,7 @@ statements *statements_free(statements *s) {
         if (s->loose != NULL)
                 cached_statement_free(&s->cache, s->loose);
         authorizer_done(&s->authorizer, s->db);
+        (void) data_version_install(s->db, NULL);
         (void) sqlite3_set_clientdata(s->db, client_data_name, NULL, NULL);
         free(s);
         return NULL;
@@ -87,6 +90,8 @@ void statements_set_foreign_keys(statements *s, bool enforced) {
                 statements_forget(s);
         s->authorizer.foreign_keys = enforced;
 }
+
+void statements_set_changed_index(statements *s, uint64_t index) { s->changed_index = index; }
 
 void statements_hide_answers(statements *s, bool hides) { s->authorizer.hides_answers = hides; }
 
@@ -250,6 +255,15 @@ static int prepare_instead(const statements *s, sqlite3_stmt **stmt) {
         return sqlite3_prepare_v3(s->db, instead, -1, SQLITE_PREPARE_PERSISTENT, stmt, NULL);
 }
 
+/* The authorizer can't tell a client's PRAGMA data_version from that of a full-text table. */
+static int prepare_data_version(statements *s, rq_bytes sql, sqlite3_stmt **stmt) {
+        if (!s->authorizer.seen.asks_pragma || !begins_with(sql, "pragma") || !data_version_is_asked(*stmt))
+                return SQLITE_OK;
+        s->authorizer.seen.asks_data_version = true;
+        (void) sqlite3_finalize(*stmt);
+        return data_version_prepare(s->db, s->changed_index, stmt);
+}
+
 /* Prepares a statement again if one of its errors could reveal a row that a view leaves out. */
 static int prepare_with_barriers(statements *s, rq_bytes sql, sqlite3_stmt **stmt, size_t *ret_consumed) {
         needs_recorder *recorder = &s->authorizer.recorder;
@@ -324,6 +338,8 @@ static rq_err take_prepared(statements *s, rq_bytes sql, size_t consumed, sqlite
                 remember = false; /* the authorizer must hear of each run */
         if (s->authorizer.allows_local)
                 remember = false; /* the next caller may not allow it */
+        if (seen->asks_data_version)
+                remember = false; /* it has the value as a literal */
         if (seen->reads_answers)
                 remember = false; /* the next client may lack the permission */
         cached_statement *c = cached_statement_new(sql, remember, stmt);
@@ -368,6 +384,8 @@ static rq_err prepare_text(statements *s, rq_bytes sql, statement *ret, cached_s
                 rc = prepare_with_pages(s, sql, &stmt, &consumed);
         if (rc == SQLITE_OK && stmt != NULL)
                 rc = prepare_instead(s, &stmt);
+        if (rc == SQLITE_OK && stmt != NULL)
+                rc = prepare_data_version(s, sql, &stmt);
         if (s->rights.restricted && s->authorizer.recorder.out_of_memory) {
                 (void) sqlite3_finalize(stmt);
                 return RQ_ENOMEM;

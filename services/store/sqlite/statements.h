@@ -38,6 +38,9 @@ void statements_set_level(statements *s, uint32_t level);
 /* The part of a level that an open transaction must share with its commit: whether sqlite_schema lists the table of
  * idempotency records, and which pragmas need a privilege. At first it is that of this build. */
 void statements_follow_level(statements *s, uint32_t level);
+/* For PRAGMA data_version: the last entry that has changed what the next statements see. It may be an earlier one, but
+ * never a later one, or a client would cache old rows under the new version. */
+void statements_set_changed_index(statements *s, uint64_t index);
 /* Whether the database enforces foreign keys, for judging PRAGMA foreign_keys. It starts as on the connection. */
 void statements_set_foreign_keys(statements *s, bool enforced);
 /* Drops what is prepared: a reader's connection has the settings of a session from now on, or not any more. */

@@ -180,6 +180,7 @@ rq_err open_transaction_begin(open_transaction *t) {
         view_forgive(t->view);
         const uint64_t applied_index = applier_lo(t->applier);
         t->settings_index = applier_settings_index(t->applier);
+        statements_set_changed_index(t->context.statements, applier_changed_index(t->applier));
         rq_err r = view_begin(t->view);
         if (r < 0)
                 return r;

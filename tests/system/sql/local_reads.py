@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import PATIENT, led, wait_for
-from http_api.base_urls import Base, started
+from http_api.base_urls import Base, create, started
 
 WRITE = "INSERT INTO t(v) VALUES(random())"
 DBSTAT = "SELECT count(*) > 0 FROM dbstat"
@@ -73,5 +73,41 @@ def replicas_agree(c: cases.Case) -> None:
         wait_for("the same rows", 60, lambda node=node: results(Base(node), "/db/query?level=none", ["SELECT v FROM t"])[0].get("values") == [[v] for v in rows])
 
 
+def data_version(c: cases.Case) -> None:
+    nodes = c.started(3, PATIENT)
+    other = Base(led(nodes)).fill()
+    create(other.node, "shop")
+    asks = ["PRAGMA data_version", "SELECT data_version FROM pragma_data_version", "pragma main.DATA_VERSION"]
+
+    def version(among: list) -> int:
+        found = {Base(node, "shop").values(sql)[0] for node in among for sql in asks}
+        c.check(len(found) == 1, f"one value on all nodes: {found}")
+        return found.pop()
+    b = Base(other.node, "shop")
+    seen = [version(nodes)]
+    for node, sql in zip(nodes, (WRITE, "CREATE VIRTUAL TABLE f USING fts5(x)", "INSERT INTO f VALUES('word')"), strict=True):
+        Base(node, "shop").execute(sql)
+        seen.append(version(nodes))
+    c.check(len(set(seen)) == len(seen), f"every write changes it: {seen}")
+    other.execute(WRITE)
+    results(b, "/db/query?level=strong", asks)
+    c.check(version(nodes) == seen[-1] and b.values("SELECT x FROM f('word')") == ["word"], "reads and other databases don't")
+
+    for name, send in {"entry": lambda texts: results(b, "/db/request", texts), "/db/tx": lambda texts: in_transaction(b, texts)}.items():
+        before, found = version(nodes), send([*asks, WRITE, *asks])
+        c.check([r["values"] for r in found if "values" in r] == [[[before]]] * 6 and version(nodes) != before, f"{name}: {before}, {found}")
+    branch = "?branch=" + b.json("POST", "/db/branches")["branch"]
+    found = [results(b, path + branch, [sql])[0].get("values") for path in ("/db/query", "/db/request") for sql in (*asks, WRITE)]
+    c.check(found[:3] == [[[1]]] * 3 and results(b, "/db/query" + branch, asks)[0]["values"] > [[1]], f"on a branch: {found}")
+
+    before, rest = version(nodes), [node for node in nodes if node is not b.node]
+    b.node.stop()
+    led(rest)
+    c.check(version(rest) == before, "a failover doesn't change it")
+    b.node.start()
+    b.node.wait_ready(60)
+    c.check(version(nodes) == before, "nor does a restart")
+
+
 if __name__ == "__main__":
-    sys.exit(cases.main([every_place, replicas_agree], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([every_place, replicas_agree, data_version], cases.Case, cases.arguments(__doc__).parse_args()))
