@@ -24,11 +24,13 @@ static bool changes_branch(const exchange *ex) {
         return ex->params.has_branch && ex->params.branch_step != BRANCH_READ && ex->params.branch_step != BRANCH_MAKE;
 }
 
+static bool is_repeatable(message_step step) { return step == STEP_NONE || step == STEP_BEGIN || step == STEP_TRIAL; }
+
 /* Whether the request changes state outside the log. A new transaction or branch whose name the client never learns
  * does not count. */
 static bool is_private_write(const exchange *ex) {
         const message_step step = ex->op->interactive.step;
-        return changes_branch(ex) || (step == STEP_ONCE ? ex->may_write : step != STEP_NONE && step != STEP_BEGIN);
+        return changes_branch(ex) || (step == STEP_ONCE ? ex->may_write : !is_repeatable(step));
 }
 
 static uint64_t now_us(void) { return rq_clock_mono_us(); }
@@ -258,7 +260,7 @@ static void send_read_again(exchange *ex) {
                 finish_with(ex, FAILED_UNKNOWN, FAILED_OTHER, "the connection to rq-store broke");
                 return;
         }
-        if (ex->op->interactive.step != STEP_NONE && ex->op->interactive.step != STEP_BEGIN) {
+        if (!is_repeatable(ex->op->interactive.step)) {
                 finish_with(ex, FAILED_UNKNOWN, FAILED_NO_TRANSACTION,
                             "rq-store was restarted, or the connection to it broke");
                 return;
@@ -375,8 +377,14 @@ static void wait_for_restart(exchange *ex) {
         wait_for_link(ex, exchange_time_left_us(ex));
 }
 
-static void on_tried(exchange *ex, bool has_passed) {
-        if (!has_passed) {
+static void on_tried(exchange *ex, trial_result result) {
+        if (result == TRIAL_UNDECIDED) {
+                finish_with(ex, FAILED_REFUSED, exchange_time_left_us(ex) == 0 ? FAILED_TIMEOUT : FAILED_OTHER,
+                            "the database is above its size limit, and the check whether this write fits did not "
+                            "finish");
+                return;
+        }
+        if (result == TRIAL_FAILED) {
                 finish_with(ex, FAILED_REFUSED, FAILED_DATABASE_FULL, SIZE_LIMIT_EXCEEDED_TEXT);
                 return;
         }

@@ -17,7 +17,7 @@ typedef struct size_trial {
         exchange *write;
         exchange *step; /* at the store; NULL: not yet, or no longer */
         bool has_started;
-        void (*done)(exchange *ex, bool has_passed);
+        void (*done)(exchange *ex, trial_result result);
 } size_trial;
 
 typedef struct size_trials {
@@ -25,21 +25,22 @@ typedef struct size_trials {
         rq_task advance;
 } size_trials;
 
-static void conclude(exchange *write, bool has_passed) {
+static void conclude(exchange *write, trial_result result) {
         exchange_end_wait(write);
-        write->op->trial->done(write, has_passed);
+        write->op->trial->done(write, result);
 }
 
-static void on_deadline(exchange *write) { conclude(write, false); }
+static void on_deadline(exchange *write) { conclude(write, TRIAL_UNDECIDED); }
 static const exchange_wait for_trial = { .on_deadline = on_deadline };
 
-static void on_step_done(exchange *step, unsigned status, rq_bytes result) {
+static void on_step_done(exchange *step, unsigned status, rq_bytes answer) {
         size_trial *t = *(size_trial **) exchange_own(step);
-        const bool has_passed = status == 200 && step->op->done_status.transaction == TX_PREPARED;
-        (void) result;
+        const bool has_passed = status == 200 && step->op->done_status.transaction == TX_PREPARED,
+                   is_transient = status == 503 || status == 504 || step->op->failed_for == FAILED_TIMEOUT;
+        (void) answer;
         t->step = NULL;
         exchange_free(step);
-        conclude(t->write, has_passed);
+        conclude(t->write, has_passed ? TRIAL_PASSED : status != 200 && is_transient ? TRIAL_UNDECIDED : TRIAL_FAILED);
 }
 
 static void start(size_trial *t) {
@@ -47,13 +48,14 @@ static void start(size_trial *t) {
         t->has_started = true;
         t->step = step;
         if (step == NULL || backend_put_entry(write, &step->op->more) < 0) {
-                conclude(write, false);
+                conclude(write, TRIAL_UNDECIDED);
                 return;
         }
         *(size_trial **) exchange_own(step) = t;
         step->params.database = write->params.database;
         step->op->kind = EXCHANGE_OWN;
-        step->op->way = WAY_QUERY;
+        /* A node that lags would miss freed pages, and the idempotency record of a write that is being retried. */
+        operation_read_committed(step->op, READ_LINEARIZABLE);
         step->op->interactive = (message_interactive) { .step = STEP_TRIAL,
                                                         .step_budget = write->gw->config->write_step_budget };
         backend_start_call(step, on_step_done);
@@ -88,7 +90,7 @@ static trial_queue *queue_of(size_trials *all, uint64_t database) {
         return q;
 }
 
-bool size_trials_enter(exchange *ex, void (*done)(exchange *ex, bool has_passed)) {
+bool size_trials_enter(exchange *ex, void (*done)(exchange *ex, trial_result result)) {
         size_trials *all = ex->gw->trials;
         trial_queue *q = queue_of(all, ex->params.database);
         size_trial *t = q != NULL ? malloc(sizeof *t) : NULL;

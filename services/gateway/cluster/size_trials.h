@@ -10,9 +10,14 @@
 rq_err size_trials_init(gateway *gw);
 void size_trials_done(gateway *gw);
 
-/* Holds the write until its trial has ended, and then calls done. A trial that fails, or ends after the write's
- * deadline, has not passed. False: out of memory. */
-bool size_trials_enter(exchange *ex, void (*done)(exchange *ex, bool has_passed));
+typedef enum trial_result {
+        TRIAL_PASSED,
+        TRIAL_FAILED,
+        TRIAL_UNDECIDED, /* the write's deadline has passed, or the store or the leader is unavailable */
+} trial_result;
+
+/* Holds the write until its trial has ended, and then calls done. False: out of memory. */
+bool size_trials_enter(exchange *ex, void (*done)(exchange *ex, trial_result result));
 
 void size_trials_remove(exchange *ex);
 

@@ -7,12 +7,14 @@ import glob
 import gzip
 import json
 import os
+import signal
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import rqproxy
-from cluster_nodes import processes, wait_for
+from cluster_nodes import document, processes, signal_all, wait_for
 from http_api.base_urls import READ, Base, refusal, started
 from http_api.lifecycle import BLOBS, made
 from rqnode import Node
@@ -183,6 +185,23 @@ def trials_respect_the_write_lock(c: cases.Case) -> None:
     c.check(b.values("SELECT v FROM n") == [100], f"no transaction conflicts: {b.values('SELECT v FROM n')}")
 
 
+def an_unfinished_trial_can_be_retried(c: cases.Case) -> None:
+    b = made(started(c), "shop", size_limit=LIMIT)
+    first = b.ask("POST", "/db/execute", [BLOBS % 60], Idempotency_Key="first")
+    wait_until_full(b)
+    endless = "UPDATE who SET name = (WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n)"
+    response = b.ask("POST", "/db/execute?timeout=100ms", [endless])
+    c.check(response.status == 503, f"a timeout is no verdict: {response.status} {response.body}")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        pending = pool.submit(b.ask, "POST", "/db/execute?timeout=1s", [endless])
+        time.sleep(0.2)  # the trial should have begun, but needn't
+        signal_all(processes(b.node, "rq-store"), signal.SIGKILL)
+        c.check(pending.result().status in (503, 504), f"nor is a restart of the store: {pending.result().body}")
+    b.node.wait_ready()
+    again = b.ask("POST", "/db/execute", [BLOBS % 60], Idempotency_Key="first")
+    c.check(again.status == 200 and document(again)["results"] == document(first)["results"], f"a retry gets its result: {again.body}")
+
+
 def unnamed_bytes(node: Node) -> int:
     """The size of the store's files that have no name, such as those of branches and transactions."""
     total = 0
@@ -219,7 +238,7 @@ def branches_are_bounded(c: cases.Case) -> None:
     c.check(b.ask("POST", tx + "/commit").status == 200 and count(b) == 1000, "a transaction may exceed the limit, as a write may")
 
 
-TESTS = [writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, trials_respect_the_write_lock,
+TESTS = [an_unfinished_trial_can_be_retried, writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, trials_respect_the_write_lock,
          branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
 if __name__ == "__main__":
