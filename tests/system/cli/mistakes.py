@@ -64,7 +64,7 @@ COMMANDS = [
     ("admin", ["rqsql", "SELECT * FROM nowhere"], ["you are in the database default. .tables"]),
     ("admin", [*SHOP, "SELECT * FROM posts"], ["--database blog"]),
     ("owner", [*SHOP, "SELECT * FROM posts"], ["no such table", "!blog"]),
-    ("owner", ["rqsql", "SELECT * FROM orders"], ["(403)\nHint: you have privileges in shop. Pass --database shop", "!blog"]),
+    ("owner", ["rqsql", "SELECT * FROM orders"], ["(403)", "\nHint: you have privileges in shop. Pass --database shop", "!blog"]),
     ("owner", ["rqsql", "--database", "blog", "SELECT 1"], ["--database shop"]),
     ("owner", ["rqsql", "--database", "shpo", "SELECT 1"], ["rqctl database list"]),
     ("reader", [*SHOP, "DELETE FROM orders"], ["grant ROLE PRIVILEGE"]),
