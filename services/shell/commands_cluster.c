@@ -5,6 +5,7 @@
 #include "base/json_text.h"
 #include "commands.h"
 #include "core/answer_tree.h"
+#include "other_databases.h"
 #include "show/text.h"
 
 /* Sends, and says what went wrong. Returns whether the node agreed. */
@@ -152,7 +153,7 @@ void command_sysdump(session *s, int count, char **words) {
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root;
         (void) count;
-        if (!ask(s, "GET", rq_bytes_text("nodes"), rq_bytes_of(NULL, 0), &answer))
+        if (!ask(s, "GET", rq_bytes_text("nodes"), rq_bytes_of(NULL, 0), &answer) || !require_full_status(s))
                 return;
         if (answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &root) < 0) {
                 session_error(s, "the server is not an rq node: its response is not the expected JSON");

@@ -52,6 +52,14 @@ bool user_lacks_permission(session *s, const char *permission, bool of_file) {
         return true;
 }
 
+bool require_full_status(session *s) {
+        if (!user_lacks_permission(s, "status", false))
+                return true;
+        session_error_with_code(s, ERROR_SQLITE_AUTH,
+                                "the user lacks the permission status (403). " SESSION_ASK_ADMINISTRATOR);
+        return false;
+}
+
 /* A node refuses a path that names another database than the host name does. */
 bool is_database_selected(session *s) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};

@@ -500,11 +500,8 @@ static void look(control *c) {
                 return;
         }
         const json_value *nodes = json_member(root, "nodes");
-        if (user_lacks_permission(&c->s, "status", false)) { /* a tenant gets the list, but no node's health */
-                session_error_with_code(&c->s, ERROR_SQLITE_AUTH,
-                                        "the user lacks the permission status (403). " SESSION_ASK_ADMINISTRATOR);
+        if (!require_full_status(&c->s))
                 return;
-        }
         const json_value *leaders_view = nodes != NULL ? ask_leader(c, nodes, &leaders, &leaders_tree) : NULL;
         if (leaders_view == NULL && is_in_no_cluster(c))
                 return;
