@@ -28,7 +28,7 @@ static const hint messages[] = {
           "an administrator gives it with rqctl --database NAME grant ROLE PRIVILEGE", NULL },
         { "* lacks the permission all*", "only an administrator can do this: send an administrator's credentials",
           "only an administrator can do this: pass --profile cluster/admin.profile or --user admin" },
-        { "user * lacks the permission *",
+        { "*user *lacks the permission *",
           "an administrator can do this, or give you the permission: with rqctl grant ROLE PERMISSION, or in the -auth "
           "file if you are listed there", NULL },
         { "this JWT * lacks the permission *",

@@ -55,8 +55,8 @@ bool user_lacks_permission(session *s, const char *permission, bool of_file) {
 bool require_full_status(session *s) {
         if (!user_lacks_permission(s, "status", false))
                 return true;
-        session_error_with_code(s, ERROR_SQLITE_AUTH,
-                                "the user lacks the permission status (403). " SESSION_ASK_ADMINISTRATOR);
+        session_error_with_code(s, ERROR_SQLITE_AUTH, "the user lacks the permission status (403). "
+                                "An administrator can do this, or give you the permission with rqctl grant");
         return false;
 }
 

@@ -116,21 +116,6 @@ void session_stop_script(session *s) {
         s->stop = !s->interactive;
 }
 
-static bool mentions(const http_answer *answer, const char *text) {
-        return answer->body.size > 0 && memmem(answer->body.data, answer->body.size, text, strlen(text)) != NULL;
-}
-
-/* Returns the remedy for a denial, or "". All denials have one code, so only their texts tell them apart. */
-static const char *remedy_of(const session *s, const http_answer *answer) {
-        if (answer->status != 403)
-                return "";
-        if (mentions(answer, " lacks the permission "))
-                return ". " SESSION_ASK_ADMINISTRATOR;
-        if (mentions(answer, " lacks any privilege ") && s->http.database.name[0] == '\0')
-                return ". Pass your database's URL, or --database NAME";
-        return "";
-}
-
 void session_refused(session *s, const http_answer *answer, bool may_write) {
         const error_code code = http_answer_error(answer);
         int size = (int) answer->body.size;
@@ -179,8 +164,8 @@ void session_refused(session *s, const http_answer *answer, bool may_write) {
         } else {
                 while (size > 0 && (answer->body.data[size - 1] == '\n' || answer->body.data[size - 1] == '\r'))
                         size--;
-                session_error_with_code(s, code, "%.*s%s(%ld)%s", size, (const char *) answer->body.data,
-                                        size > 0 ? " " : "the node refused ", answer->status, remedy_of(s, answer));
+                session_error_with_code(s, code, "%.*s%s(%ld)", size, (const char *) answer->body.data,
+                                        size > 0 ? " " : "the node refused ", answer->status);
         }
         advice_on_refusal(s, answer);
         s->abandon = s->abandon || answer->cancelled;

@@ -107,8 +107,6 @@ void session_usage_error(const session *s, const char *format, ...) __attribute_
  * then: it may drop a table whose rows should have been copied before. */
 void session_stop_script(session *s);
 
-#define SESSION_ASK_ADMINISTRATOR "Ask an administrator to do this, or to grant it. rqctl whoami shows your rights"
-
 /* Says why a request has no result: no answer, or another status than 200. */
 void session_refused(session *s, const http_answer *answer, bool may_write);
 

@@ -63,7 +63,7 @@ SCRIPTS = [["CREATE TEMP VIEW x AS SELECT * FROM {t}", "SELECT * FROM x", "DROP 
             "INSERT INTO x VALUES(1)", "SELECT * FROM mine", "DROP TABLE x"],
            ["CREATE VIRTUAL TABLE temp.x USING fts5vocab(main, words, row)", "SELECT * FROM x", "DROP TABLE x"]]
 # What differs between any two clusters: names of transactions and streams, times, and log positions.
-VOLATILE = re.compile(rb'"(baton|transaction|session|base_url|replication_index|query_duration_ms|timestamp|index|next|created|database_id|id)": ?("[^"]{12,}"|"\d+"|[\d.e-]{7,})'
+VOLATILE = re.compile(rb'127\.0\.0\.1:\d+|"time":[\d.e-]+,"time_s":"[^"]*"|"(baton|transaction|session|base_url|replication_index|query_duration_ms|timestamp|index|next|created|database_id|id)": ?("[^"]{12,}"|"\d+"|[\d.e-]{7,})'
                       rb'|"(index|next|query_duration_ms|sequence_number|last_index|replication_index)": ?"?[\d.e-]+"?')
 
 
@@ -203,7 +203,7 @@ def draw(chance):
 def differences(c, database, grants, steps, first_table="mine"):
     """Yields each request whose responses differ. Afterwards checks that the user had some access on every SQL route."""
     chance, served = random.Random(c.args.seed), collections.Counter()
-    worlds = [World(c, "%s-%d" % (database, n), random.Random(c.args.seed * 2 + n), database, grants) for n in range(2)]
+    worlds = [World(c, database, random.Random(c.args.seed * 2 + n), database, grants) for n in range(2)]
     fixed = [(name, route, ["SELECT * FROM " + first_table], proxied) for name, route in (SQL_ROUTES | OTHER_ROUTES).items() for proxied in (False, True)]
     for name, route, statements, proxied in fixed + [draw(chance) for _ in range(steps)]:
         if name in SQL_ROUTES and chance.random() < 0.06:

@@ -51,11 +51,11 @@ def refusals_of_an_owner(c):
     t, own, expect = owner_at_url(c)
     owner, administrator = guide_form.owner(t.node), guide_form.administrator(t.node)
     expect(2, "Pass only the address", "rqctl", "status")
-    t.expect(1, "Pass your database's URL", "rqsql", "-e", READ, env=owner)
+    t.expect(1, "Pass --database " + own.name, "rqsql", "-e", READ, env=owner)
     for command in ("status", "debug bundle report", "clock", "leader transfer", "node remove n1", "backup --all all.tar", "history off", "history forget", "database create x",
                     f"database fork {own.name} x", f"database limit {own.name} 1GB", f"database drop {own.name}", "token list", "user list"):
         said = t.expect(1, "lacks the permission", "rqctl", "--yes", *command.split(), host=guide_form.url(t.node), env=owner)
-        c.check("Ask an administrator" in said, f"the remedy for {command}: {said}")
+        c.check("administrator can do this" in said, f"the remedy for {command}: {said}")
     t.expect(0, "", "rqctl", "database", "fork", own.name, "x", env=administrator)
 
 

@@ -358,7 +358,7 @@ def cluster_as_owner(t, s):
     t.check(code == 0 and out.startswith("ready\n") and err == "", "what an owner may ask: %d %r %r" % (code, out[:300], err))
     for command in (".leader", ".expvar", ".reap", ".stepdown", ".remove n1", ".extensions"):
         code, out, err = s.run(command + "\n")
-        t.check(code == 1 and "lacks the permission" in err and "Ask an administrator" in err, "%s: %d %r %r" % (command, code, out, err))
+        t.check(code == 1 and "lacks the permission" in err and "administrator can do this" in err, "%s: %d %r %r" % (command, code, out, err))
 
 
 def cluster(t, s):
