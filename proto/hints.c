@@ -66,6 +66,8 @@ static const hint messages[] = {
           "" },
         { "no such table: information_schema.*", "SQLite's catalog is sqlite_schema and pragma_table_info('TABLE')",
           NULL },
+        { "* is not available in a write: its * may differ between nodes",
+          "select it in a statement of its own, and pass the value as a parameter", NULL },
         { "no such function: now", "SQLite has datetime('now'), unixepoch() and CURRENT_TIMESTAMP", NULL },
         { "near *AUTO_INCREMENT*: syntax error", "in SQLite, an INTEGER PRIMARY KEY column numbers its rows", NULL },
         { "near *ILIKE*: syntax error", "SQLite's LIKE already ignores the case of ASCII letters", NULL },

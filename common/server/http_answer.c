@@ -207,7 +207,8 @@ void http_answer_take(http_conn *conn, const http_head *head, rq_buf *take_body)
 
 void http_refuse_with(http_conn *conn, http_head head, const char *text) {
         if (text[0] != '\0') {
-                head.content_type = "text/plain; charset=utf-8";
+                if (head.content_type == NULL || strcmp(head.content_type, "text/plain") != 0)
+                        head.content_type = "text/plain; charset=utf-8";
                 head.nosniff = true;
         }
         http_answer(conn, &head, rq_bytes_text(text), rq_bytes_text(text[0] != '\0' ? "\n" : ""));

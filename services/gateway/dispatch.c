@@ -72,9 +72,10 @@ static void answer_denied(gateway *gw, const audit_request *request, const acces
                 (void) snprintf(text, sizeof text, "%.*s", why.body_size, why.reason);
                 (void) snprintf(field, sizeof field, "X-Rq-Reason: %s\r\n", why.reason);
         }
+        const char *type = e->json ? API_JSON : NULL;
         const http_head head = { .status = 401, .error = lacks ? ERROR_FORBIDDEN : ERROR_UNAUTHORIZED,
-                                 .content_type = e->json ? API_JSON : NULL, .authenticate = true,
-                                 .fields = lacks ? NULL : field };
+                                 .content_type = text[0] != '\0' ? reason_content_type(conn, 401, type) : type,
+                                 .authenticate = true, .fields = lacks ? NULL : field };
         http_refuse_with(conn, head, text);
 }
 
@@ -82,6 +83,7 @@ static void answer_denied(gateway *gw, const audit_request *request, const acces
 static void answer_forbidden(http_conn *conn, const endpoint *e, const failure_answer *refusal) {
         RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
         http_head head = { .status = refusal->status, .error = refusal->error, .retry_after_s = refusal->retry_after_s,
+                           .content_type = reason_content_type(conn, refusal->status, NULL),
                            .authenticate = refusal->status == 401 };
         const char *slash = refusal->status == 403 ? reason_of_missing_slash(conn) : NULL;
         reason_add_for(conn, refusal->text);

@@ -76,7 +76,7 @@ static void begin(proxy *p, http_conn *conn) {
         case TRAFFIC_PROXY_READY:
         case TRAFFIC_PROXY_LIVE:
         case TRAFFIC_PROXY_UNKNOWN:
-                status_respond(p, conn, t.kind);
+                status_respond(p, conn, &t);
                 return;
         case TRAFFIC_ONE_NODE:
                 http_refuse(conn, 400, ERROR_UNSUPPORTED,

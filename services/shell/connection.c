@@ -123,6 +123,7 @@ static rq_err take_base_url(session *s, rq_bytes *path, bool is_implied) {
                 return RQ_OK;
         const rq_err r = choose_database(s, name);
         s->database_is_implied = is_implied;
+        s->database_is_in_url = !is_implied;
         return r;
 }
 

@@ -66,11 +66,21 @@ void session_warning(const session *s, const char *format, ...) {
                 put_error("Warning:", text);
 }
 
+rq_err session_put_advice(const session *s, rq_bytes text, rq_buf *out) {
+        const http_client *h = &s->http;
+        char option[1024] = "";
+        if (h->database.name[0] != '\0' && s->database_is_in_url && h->host_count > 0)
+                (void) snprintf(option, sizeof option, "-H %s://%s%s/databases/%s/", h->scheme, h->hosts[0], h->prefix,
+                                h->database.name);
+        else if (h->database.name[0] != '\0')
+                (void) snprintf(option, sizeof option, "--database %s", h->database.name);
+        return database_choice_put_advice(option, text, out);
+}
+
 /* Returns a copy to free, or NULL. */
 static char *with_database(const session *s, const char *text) {
         RQ_CLEANUP(rq_buf_done) rq_buf advice = {0};
-        if (database_choice_put_advice(&s->http.database, rq_bytes_text(text), &advice) < 0 ||
-            rq_buf_append(&advice, "", 1) < 0)
+        if (session_put_advice(s, rq_bytes_text(text), &advice) < 0 || rq_buf_append(&advice, "", 1) < 0)
                 return NULL;
         return strdup((const char *) advice.data);
 }

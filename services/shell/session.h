@@ -44,6 +44,7 @@ typedef struct session {
         http_client http;
         bool database_is_implied;       /* http.database is from $RQLITE_HOST, not from an option */
         const char *cluster_dir;        /* rqctl's --dir, or NULL */
+        bool database_is_in_url;        /* of the command line */
         profile profile;
         bool login_is_implied;          /* the credentials are the profile's */
         row_style style;
@@ -99,6 +100,8 @@ void session_warning(const session *s, const char *format, ...) __attribute__((f
 
 /* Prints text that suggests a command. As in errors, the command gets the option for the session's database. */
 void session_advise(const session *s, FILE *to, const char *text);
+/* Appends the same. Errors: RQ_ENOMEM. */
+rq_err session_put_advice(const session *s, rq_bytes text, rq_buf *out);
 
 /* Reports a wrong command line: the name of the program, and the text. */
 void session_usage_error(const session *s, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -94,6 +94,8 @@ static denial_id judge_header(rq_bytes header, bool is_enabled) {
                 return judge_token(basic_auth_bearer_token(header), is_enabled);
         if (scheme == SCHEME_OTHER)
                 return header.size == 0 ? DENIAL_NO_CREDENTIALS : DENIAL_SCHEME;
+        if (memmem(header.data, header.size, " " TOKEN_PREFIX, sizeof TOKEN_PREFIX) != NULL)
+                return DENIAL_BASIC_FORM; /* some tokens are base64 of a text with a colon */
         const denial_id why = basic_auth_parse(header, &auth) ? judge_password(auth.password, is_enabled)
                                                               : DENIAL_BASIC_FORM;
         explicit_bzero(&auth, sizeof auth);

@@ -110,8 +110,9 @@ void api_refuse_no_leader(exchange *ex, unsigned status) {
 }
 
 void api_refuse_failed(exchange *ex, const failure_answer *answer) {
+        const char *type = answer->json ? API_JSON : reason_content_type(ex->conn, answer->status, API_TEXT);
         const http_head head = { .status = answer->status, .error = answer->error, .nosniff = !answer->json,
-                                 .content_type = answer->json ? API_JSON : API_TEXT,
+                                 .content_type = type,
                                  .retry_after_s = answer->retry_after_s, .authenticate = answer->status == 401 };
         reason_add_for(ex->conn, answer->text);
         api_respond(ex, &head, rq_bytes_text(answer->text), rq_bytes_text(answer->json ? "" : "\n"));

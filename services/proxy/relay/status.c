@@ -62,7 +62,7 @@ static json_t *resources_of(const proxy *p) {
         return all;
 }
 
-static json_t *document_of(proxy *p) {
+static json_t *document_of(proxy *p, bool names_databases) {
         nodes *all = p->nodes;
         char id[2 * RQ_UUID_BYTES + 1];
         const int current = roster_choose(&all->roster, NODE_ANY, false, 0);
@@ -88,7 +88,8 @@ static json_t *document_of(proxy *p) {
         (void) json_object_set_new(o, "connections", number(p->server.connections_open));
         (void) json_object_set_new(o, "buffered_bytes", number(p->buffers.large_bytes));
         (void) json_object_set_new(o, "memory_bytes", number(p->buffers.memory.quota.used));
-        (void) json_object_set_new(o, "resources", resources_of(p));
+        if (names_databases)
+                (void) json_object_set_new(o, "resources", resources_of(p));
         return o;
 }
 
@@ -99,12 +100,12 @@ static bool is_local(const http_conn *conn) {
 }
 
 /* The document has what the proxy's own user may read, so it is not shown to other machines. */
-static void respond_document(proxy *p, http_conn *conn) {
+static void respond_document(proxy *p, http_conn *conn, bool is_below_base_url) {
         if (!is_local(conn)) {
                 http_refuse(conn, 403, ERROR_FORBIDDEN, "/proxy/status is served only on loopback and Unix sockets");
                 return;
         }
-        json_t *document = document_of(p);
+        json_t *document = document_of(p, !is_below_base_url);
         RQ_CLEANUP(rq_freep) char *text = json_dumps(document, JSON_INDENT(2));
         json_decref(document);
         if (text == NULL)
@@ -123,9 +124,10 @@ static void refuse_unready(const proxy *p, http_conn *conn) {
         http_refuse(conn, 503, ERROR_UNAVAILABLE, text);
 }
 
-void status_respond(proxy *p, http_conn *conn, traffic_kind kind) {
+void status_respond(proxy *p, http_conn *conn, const traffic *t) {
+        const traffic_kind kind = t->kind;
         if (kind == TRAFFIC_PROXY_STATUS)
-                respond_document(p, conn);
+                respond_document(p, conn, t->prefix.size > 0);
         else if (kind == TRAFFIC_PROXY_UNKNOWN)
                 http_refuse(conn, 404, ERROR_NOT_FOUND, "rq-proxy has /proxy/status, /proxy/readyz and /proxy/livez");
         else if (kind == TRAFFIC_PROXY_READY && roster_healthy_count(&p->nodes->roster) == 0)

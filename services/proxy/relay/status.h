@@ -4,6 +4,6 @@
 
 #include "relay/exchange.h"
 
-void status_respond(proxy *p, http_conn *conn, traffic_kind kind);
+void status_respond(proxy *p, http_conn *conn, const traffic *t);
 
 #endif

@@ -317,7 +317,8 @@ static bool takes_database(const control_task *task) {
 
 /* Whether the task works without the chosen database, and the choice cannot mislead. An owner knows only its URL. */
 static bool ignores_database(const control_task *task, const char *argument, const char *chosen) {
-        return task->run == control_whoami || (strstr(task->name, "database ") != NULL && is_same(argument, chosen));
+        return task->run == control_whoami || task->run == control_nodes || task->run == control_database_list ||
+               (strstr(task->name, "database ") != NULL && is_same(argument, chosen));
 }
 
 static void print_help_of(const control_task *task) {

@@ -356,7 +356,7 @@ static void show_omitted(control *c, const json_value *root, const json_value *p
                         continue;
                 if (heading != NULL)
                         (void) fprintf(notes, "%s\n", RQ_TAKE(heading, NULL));
-                (void) database_choice_put_advice(&c->s.http.database, text_of(one, "why"), &why);
+                (void) session_put_advice(&c->s, text_of(one, "why"), &why);
                 (void) fputs("  ", notes);
                 text_put_shown(notes, text_of(one, "kind"), false);
                 (void) fputs(text_of(one, "name").size > 0 ? " " : "", notes);
@@ -416,7 +416,7 @@ static void show_plan(control *c, const json_value *root, const dropped_tables *
 /* The node's reason may suggest a command. */
 static void put_reason(const control *c, rq_buf *row, const json_value *reason) {
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
-        (void) database_choice_put_advice(&c->s.http.database, reason->text, &text);
+        (void) session_put_advice(&c->s, reason->text, &text);
         cell_put(row, &(json_value) { .kind = JSON_STRING, .text = rq_buf_bytes(&text) });
 }
 

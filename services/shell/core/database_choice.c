@@ -42,14 +42,14 @@ static bool begins_with_command(rq_bytes text) {
         return false;
 }
 
-rq_err database_choice_put_advice(const database_choice *choice, rq_bytes text, rq_buf *out) {
+rq_err database_choice_put_advice(const char *option, rq_bytes text, rq_buf *out) {
         size_t copied = 0;
-        for (size_t at = 0; at < text.size && choice->name[0] != '\0'; at++) {
+        for (size_t at = 0; at < text.size && option[0] != '\0'; at++) {
                 if (!begins_with_command(rq_bytes_of(text.data + at, text.size - at)))
                         continue;
                 at += strlen("rqctl"); /* both programs' names have this length */
                 if (rq_buf_append(out, text.data + copied, at - copied) < 0 ||
-                    rq_buf_printf(out, " --database %s", choice->name) < 0)
+                    rq_buf_printf(out, " %s", option) < 0)
                         return RQ_ENOMEM;
                 copied = at;
         }

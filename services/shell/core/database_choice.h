@@ -18,8 +18,8 @@ bool database_choice_read(rq_bytes text, database_choice *ret_choice);
  * be invalid. Otherwise returns no bytes. */
 rq_bytes database_choice_take_from_path(rq_bytes *path);
 
-/* Appends the text, with --database NAME in each rqctl or rqsql command that concerns one database. Errors:
- * RQ_ENOMEM. */
-rq_err database_choice_put_advice(const database_choice *choice, rq_bytes text, rq_buf *out);
+/* Appends the text, with the option that chooses a database in each rqctl or rqsql command that concerns one.
+ * option: "" for none. Errors: RQ_ENOMEM. */
+rq_err database_choice_put_advice(const char *option, rq_bytes text, rq_buf *out);
 
 #endif

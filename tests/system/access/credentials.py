@@ -265,7 +265,8 @@ def reasons(c):
 
     for header, words in ((None, "no credentials"), (token, "neither Bearer nor Basic"), ("Token " + token, "neither Bearer nor Basic"), ("Bearer", "is empty"),
                           (bearer("undefined"), "neither a token"), (bearer(token[:-3]), "truncated"), (bearer(wrong), "rqctl token list"),
-                          ("Basic " + token, "USER:PASSWORD"), (basic("alice", token[:-3]), "truncated"), (basic("alice", web.sign({})[7:]), "cannot be a password"),
+                          ("Basic " + token, "USER:PASSWORD"), ("Basic rq_d36d916f28638d6d_" + "Ojo6" * 5 + "Oj", "USER:PASSWORD"),
+                          (basic("alice", token[:-3]), "truncated"), (basic("alice", web.sign({})[7:]), "cannot be a password"),
                           *[(basic(name, password), words) for name in (ADMIN, "nobody")
                             for password, words in (("x", "wrong user name or password"), (token, "another user's"))],
                           (web.sign({"sub": "x" * 2900}), "4000 bytes"), (web.sign({})[:-4], "truncated"), (unknown.sign({}), "jwt-key add"),

@@ -8,6 +8,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import guide_form
 from cli.databases import COUNT, Tools
+from cluster_nodes import ask
 from http_api.base_urls import READ, WRITE, Base
 
 
@@ -26,7 +27,10 @@ def tasks_of_an_owner(c):
     t, own, expect = owner_at_url(c)
     index = own.execute(WRITE, params="raft_index")["raft_index"]
     expect(0, own.name + " (catalog)", "rqctl", "whoami")
+    expect(0, "n1", "rqctl", "nodes")
+    expect(0, own.name, "rqctl", "database", "list")
     expect(0, "t: 1 inserted", "rqctl", "history")
+    expect(0, f"rqctl -H {guide_form.url(t.node)}/ undo REQUEST", "rqctl", "history")
     expect(0, "1 row change", "rqctl", "undo", str(index), "--yes")
     expect(0, "written", "rqctl", "dump", "-", "--as-of", str(index))
     expect(0, "written", "rqsql", "--as-of", str(index), "-e", "SELECT v FROM t")
@@ -51,6 +55,8 @@ def refusals_of_an_owner(c):
     t, own, expect = owner_at_url(c)
     owner, administrator = guide_form.owner(t.node), guide_form.administrator(t.node)
     expect(2, "Pass only the address", "rqctl", "status")
+    status = ask(t.node, "GET", f"/databases/{own.name}/proxy/status").body
+    c.check(b'"nodes"' in status and b'"resources"' not in status, f"the proxy's status below a base URL: {status}")
     t.expect(1, "Pass --database " + own.name, "rqsql", "-e", READ, env=owner)
     for command in ("status", "debug bundle report", "clock", "leader transfer", "node remove n1", "backup --all all.tar", "history off", "history forget", "database create x",
                     f"database fork {own.name} x", f"database limit {own.name} 1GB", f"database drop {own.name}", "token list", "user list"):

@@ -233,6 +233,21 @@ def test_of(title, language):
     return test
 
 
+def javascript_shows_why_it_is_refused(c):
+    folder = os.path.join(c.args.work, "javascript")
+    os.makedirs(folder, exist_ok=True)
+    file, command = javascript(folder)
+    node = c.node("a")
+    node.wait_ready()
+    url, token = guide_form.url(node), guide_form.token(node)
+    code = addressed(example("JavaScript"), url)
+    for text, secret, words in ((code, token[:-3], "truncated"), (code.replace(url, url + "x"), token, "there is no database"),
+                                (code.replace(url + "/", url), token, "final slash")):
+        write(folder, file, text)
+        said = finished(command, folder, node, DATABASE_TOKEN=secret).stdout
+        c.check(words in said, said[-1000:])
+
+
 def sqlalchemy_with_table_grants(c):
     """Its user may only read and write the example's table, which the owner has created."""
     folder = os.path.join(c.args.work, "sqlalchemy")
@@ -416,7 +431,7 @@ def main():
                   python_with_an_authority, drizzle_kit)
     else:
         tests += javascript_behind_a_load_balancer, *connections.TESTS, *retries.TESTS, clients_through_the_proxy
-        tests += [sqlalchemy_with_table_grants] * guide_form.is_on()
+        tests += [javascript_shows_why_it_is_refused, sqlalchemy_with_table_grants] * guide_form.is_on()
     tests = [test for test in tests if test.__name__.removeprefix("connection_of_") not in args.without]
 
     def skip(test):

@@ -42,17 +42,16 @@ static void test_the_end_of_a_path(void **state) {
 static void test_advice(void **state) {
         static const char *const cases[][3] = {
                 { "", "rqctl undo 5", "rqctl undo 5" },
-                { "a", "", "" },
-                { "a", "run rqctl node rebuild, or rqctl", "run rqctl node rebuild, or rqctl" },
-                { "a", "rqctl dump F, then rqctl load", "rqctl --database a dump F, then rqctl --database a load" },
-                { "a", "`rqsql --as-of` reads it", "`rqsql --database a --as-of` reads it" },
+                { "--database a", "", "" },
+                { "--database a", "run rqctl node rebuild, or rqctl", "run rqctl node rebuild, or rqctl" },
+                { "--database a", "rqctl dump F, then rqctl load",
+                  "rqctl --database a dump F, then rqctl --database a load" },
+                { "--database a", "`rqsql --as-of` reads it", "`rqsql --database a --as-of` reads it" },
         };
         (void) state;
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
                 RQ_CLEANUP(rq_buf_done) rq_buf out = {0};
-                database_choice choice = {0};
-                (void) database_choice_read(rq_bytes_text(cases[i][0]), &choice);
-                assert_true(database_choice_put_advice(&choice, rq_bytes_text(cases[i][1]), &out) == RQ_OK);
+                assert_true(database_choice_put_advice(cases[i][0], rq_bytes_text(cases[i][1]), &out) == RQ_OK);
                 assert_true(rq_bytes_equal(rq_buf_bytes(&out), rq_bytes_text(cases[i][2])));
         }
 }
