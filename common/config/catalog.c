@@ -254,7 +254,7 @@ static const rq_flag flags[] = {
         DURATION("slow-statement", "5s", STORE,
                  "log statements that take longer than this, without literals and parameters; 0: never", IN(PROCESS),
                  .min = MS, .zero_off = true),
-        TEXT("query-log", "WHERE", "", STORE, "where to log slow statements (see -slow-statement)", IN(PROCESS),
+        TEXT("query-log", "WHERE", "", CONSENSUS, "where to log slow statements (see -slow-statement)", IN(PROCESS),
              NO_EFFECT),
         SWITCH("slow-statement-values", "false", STORE,
                "include literals and parameters when logging slow statements; the log then contains user data",

@@ -301,7 +301,7 @@ void control_renew(control *c, int count, char **words) {
                 else
                         renew_nodes(&job, count - 1, words + 1);
         }
-        for (size_t i = 0; i < job.count; i++) {
+        for (size_t i = 0; job.targets != NULL && i < job.count; i++) {
                 renewal_files_done(&job.targets[i].files);
                 for (size_t id = 0; id < RENEWAL_FILE_COUNT; id++)
                         X509_free(job.targets[i].issued[id]);

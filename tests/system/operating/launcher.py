@@ -514,7 +514,7 @@ def check_command_line(bench, tally):
     code, out, err, _ = bench.run("--help-all")
     tally.check(code == 0 and "-raft-snap-wal-size" in out and err == "", "--help-all")
     marked = " ".join(out.split()).count("[no effect yet]")
-    tally.check(marked == 5, "--help-all marks what has no effect: %d" % marked)
+    tally.check(marked == 6, "--help-all marks what has no effect: %d" % marked)
     tally.check(not os.listdir(data), "none of these touched the data: %s" % os.listdir(data))
     os.unlink(os.path.join(bench.bin_dir, "rq-store"))
     code, out, err, _ = bench.run(data)
