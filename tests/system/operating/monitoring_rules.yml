@@ -83,7 +83,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "A certificate of a expires in 9d 22h 50m 0s"
-              description: "Put a new one in its place: the node reads it by itself."
+              description: "Replace the file, or run `rqctl certificates renew` if `rqctl init` issued it. The node reloads it automatically."
       - {eval_time: 5m, alertname: RqMemberBehind, exp_alerts: []}
       - eval_time: 20m
         alertname: RqMemberBehind
