@@ -12,7 +12,22 @@ typedef struct hint {
         const char *for_tools; /* NULL: the same text */
 } hint;
 
-/* The pattern is a glob that ignores case. The first match wins. */
+/* For a code that identifies the case. These have no pattern. */
+static const hint codes[ERROR_CODE_COUNT] = {
+        [ERROR_NO_DATABASE] = {
+                .text = "check the name: GET /databases lists those that you can use. Only an administrator can "
+                        "create one",
+                .for_tools = "rqctl database list shows those that you can use. An administrator creates one with "
+                             "rqctl database create" },
+        [ERROR_DATABASE_EXISTS] = {
+                .text = "choose another name: GET /databases lists those in use",
+                .for_tools = "choose another name (see rqctl database list). To get a new token for its owner, run "
+                             "rqctl token create" },
+};
+
+/* For causes that share a code. The pattern is a glob that ignores case, and the first match wins.
+ * tests/system/cli/mistakes.py provokes each row on a real node, so a reworded error cannot lose its hint unnoticed. It
+ * tells the rows apart by their texts. */
 static const hint messages[] = {
         { "* lacks any privilege in the database default*",
           "address your database by its base URL, /databases/NAME/. GET /databases lists yours",
@@ -23,22 +38,13 @@ static const hint messages[] = {
         { "* lacks the privilege* on the database default*",
           "if you meant another database, use its base URL, /databases/NAME/. Otherwise ask for rqctl grant",
           "if you meant another database, pass --database NAME. Otherwise ask an administrator for rqctl grant" },
-        { "* lacks the privilege*", "an administrator gives it with rqctl --database NAME grant ROLE PRIVILEGE", NULL },
-        { "not authorized: user * lacks * on *",
-          "an administrator gives it with rqctl --database NAME grant ROLE PRIVILEGE", NULL },
+        { "* lacks *privilege*", "an administrator gives it with rqctl --database NAME grant ROLE PRIVILEGE", NULL },
         { "* lacks the permission all*", "only an administrator can do this: send an administrator's credentials",
           "only an administrator can do this: pass --profile cluster/admin.profile or --user admin" },
-        { "*user *lacks the permission *",
+        { "* lacks the permission *",
           "an administrator can do this, or give you the permission: with rqctl grant ROLE PERMISSION, or in the -auth "
           "file if you are listed there", NULL },
-        { "this JWT * lacks the permission *",
-          "an administrator can do this, or give the key's role the permission with rqctl grant ROLE PERMISSION",
-          NULL },
-        { "* lacks an entry in the -auth file*", "log in as a user of the -auth file", NULL },
 
-        { "there is no database \"*",
-          "check the name: GET /databases lists those that you can use. Only an administrator can create one",
-          "rqctl database list shows those that you can use. An administrator creates one with rqctl database create" },
         { "there is no dropped database *", "GET /databases lists the dropped databases",
           "rqctl database list shows the dropped databases" },
         { "there is no role *", "GET /access/roles lists the roles",
@@ -48,8 +54,6 @@ static const hint messages[] = {
         { "there is no token *", "GET /access/tokens lists the ids of the tokens",
           "rqctl token list shows the ids of the tokens" },
         { "there is no *key \"*", "GET /access/jwt-keys lists the keys", "rqctl jwt-key list shows the keys" },
-        { "the database * already exists*", "choose another name: GET /databases lists those in use",
-          "choose another name (see rqctl database list). To get a new token for its owner, run rqctl token create" },
         { "the role * already exists*", "choose another name, or change that role",
           "choose another name (see rqctl role list), or change that role with rqctl grant" },
         { "the user * already exists*", "choose another name, or change that user",
@@ -115,7 +119,7 @@ static const hint statements[] = {
 /* An empty text means that this reader needs no hint. */
 static const char *text_of(const hint *h, hint_reader reader) {
         const char *text = reader == HINT_FOR_TOOLS && h->for_tools != NULL ? h->for_tools : h->text;
-        return text[0] != '\0' ? text : NULL;
+        return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
 const char *hint_for_message(rq_bytes message, hint_reader reader) {
@@ -128,6 +132,10 @@ const char *hint_for_message(rq_bytes message, hint_reader reader) {
                 if (fnmatch(messages[i].pattern, text, FNM_CASEFOLD) == 0)
                         return text_of(&messages[i], reader);
         return NULL;
+}
+
+const char *hint_for_error(error_code code, rq_bytes message, hint_reader reader) {
+        return hint_for_message(message, reader) ?: text_of(&codes[code], reader);
 }
 
 static rq_bytes take_word(rq_bytes sql, size_t *at) {

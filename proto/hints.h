@@ -5,13 +5,16 @@
 #define RQ_PROTO_HINTS_H
 
 #include "base/bytes.h"
+#include "error_code.h"
 
 typedef enum hint_reader { HINT_FOR_HTTP, HINT_FOR_TOOLS } hint_reader;
 
 /* The body of the Raft port's response to HTTP. The tools recognize it. */
 #define HINT_RAFT_PORT "wrong port: use the node's HTTP port (-http-addr, default 4001), not the Raft port"
 
-/* For the text of a refusal or of a SQL error, which may still have JSON's escapes. NULL: there is none. */
+/* For a refusal or a SQL error, whose message may still have JSON's escapes. NULL: there is none. */
+const char *hint_for_error(error_code code, rq_bytes message, hint_reader reader);
+/* The same without a code. */
 const char *hint_for_message(rq_bytes message, hint_reader reader);
 
 /* For a statement that other databases have and SQLite lacks. NULL: it is no such statement. */

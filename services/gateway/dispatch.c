@@ -86,7 +86,7 @@ static void answer_forbidden(http_conn *conn, const endpoint *e, const failure_a
                            .content_type = reason_content_type(conn, refusal->status, NULL),
                            .authenticate = refusal->status == 401 };
         const char *slash = refusal->status == 403 ? reason_of_missing_slash(conn) : NULL;
-        reason_add_for(conn, refusal->text);
+        reason_add_for(conn, refusal->error, refusal->text);
         if (slash != NULL) { /* the JDBC driver shows only the body */
                 (void) rq_buf_printf(&document, "%s; %s", refusal->text, slash);
                 http_refuse_with(conn, head, document.size > 0 ? (const char *) document.data : refusal->text);
@@ -551,7 +551,7 @@ static void on_headers(void *arg, http_conn *conn) {
                 return;
         }
         if (params_parse(query != NULL ? query + 1 : path, query_size, &p, problem) < 0) {
-                reason_add_for(conn, problem);
+                reason_add_for(conn, ERROR_INVALID_REQUEST, problem);
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
                 return;
         }

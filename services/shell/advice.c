@@ -110,7 +110,7 @@ void advice_on_refusal(session *s, const http_answer *answer) {
                    s->http.prefix[0] != '\0') {
                 say(s, "a database's URL ends in /databases/NAME/. Any other path is taken as a proxy's prefix");
         } else {
-                say(s, hint_for_message(message, HINT_FOR_TOOLS));
+                say(s, hint_for_error(answer->error, message, HINT_FOR_TOOLS));
         }
 }
 

@@ -42,7 +42,7 @@ bool database_request_take(http_conn *conn, char **path, size_t *size, params *p
 }
 
 static void refuse_parameter(http_conn *conn, const char *problem) {
-        reason_add_for(conn, problem);
+        reason_add_for(conn, ERROR_INVALID_REQUEST, problem);
         http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
 }
 

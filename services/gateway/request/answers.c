@@ -88,7 +88,7 @@ void api_answer_tree(exchange *ex, const json_t *document, size_t flags) {
 }
 
 void api_refuse(exchange *ex, unsigned status, error_code error, const char *text) {
-        reason_add_for(ex->conn, text);
+        reason_add_for(ex->conn, error, text);
         http_refuse(end_exchange(ex, status), status, error, text);
 }
 
@@ -114,6 +114,6 @@ void api_refuse_failed(exchange *ex, const failure_answer *answer) {
         const http_head head = { .status = answer->status, .error = answer->error, .nosniff = !answer->json,
                                  .content_type = type,
                                  .retry_after_s = answer->retry_after_s, .authenticate = answer->status == 401 };
-        reason_add_for(ex->conn, answer->text);
+        reason_add_for(ex->conn, answer->error, answer->text);
         api_respond(ex, &head, rq_bytes_text(answer->text), rq_bytes_text(answer->json ? "" : "\n"));
 }

@@ -38,6 +38,6 @@ const char *reason_content_type(const http_conn *conn, unsigned status, const ch
         return usual;
 }
 
-void reason_add_for(http_conn *conn, const char *refusal) {
-        reason_add(conn, reason_of_missing_slash(conn) ?: hint_for_message(rq_bytes_text(refusal), HINT_FOR_HTTP));
+void reason_add_for(http_conn *conn, error_code code, const char *refusal) {
+        reason_add(conn, reason_of_missing_slash(conn) ?: hint_for_error(code, rq_bytes_text(refusal), HINT_FOR_HTTP));
 }

@@ -9,7 +9,7 @@
 void reason_add(http_conn *conn, const char *text);
 
 /* Adds the hint that proto/hints.h has for this refusal, if any. */
-void reason_add_for(http_conn *conn, const char *refusal);
+void reason_add_for(http_conn *conn, error_code code, const char *refusal);
 
 /* For POST /databases/NAME, which was meant for the base URL: the remedy. Else NULL. */
 const char *reason_of_missing_slash(const http_conn *conn);

@@ -4,6 +4,7 @@
 import http.client
 import json
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -36,12 +37,15 @@ REQUESTS = [
     ("admin", "PUT /databases/shop", None, 409, None, "another name"),
     ("admin", "DELETE /access/roles/shpo", None, 404, None, "GET /access/roles"),
     ("reader", "POST /databases/shop/db/execute", "DELETE FROM orders", None, None, "grant ROLE PRIVILEGE"),
+    ("reader", "POST /databases/shop/db/execute?queue", "DELETE FROM orders", 403, None, "grant ROLE PRIVILEGE"),
     ("reader", "GET /databases/shop/db/backup", None, 403, None, "grant ROLE PRIVILEGE"),
     ("owner", "GET /databases/shop/db/execute", None, 405, "", "Allow"),
     ("owner", "POST /shop/db/query", "SELECT 1", 404, "", "/databases/NAME/db/query"),
     ("owner", "GET /databases/shop/db/query?level=strict", None, 400, None, "linearizable"),
     ("owner", "GET /databases/shop/db/query?timeout=5", None, 400, None, "5s"),
     ("owner", "POST /databases/shop/db/query", "SELECT ?", 200, None, "values after the statement"),
+    ("owner", "POST /databases/shop/db/query", "", 400, None, "at least one statement"),
+    ("owner", "POST /databases/shop/db/execute", "INSERT INTO orders VALUES(sqlite_version())", 200, None, "pass the value as a parameter"),
     ("owner", "GET /query", None, 404, "", "/db/query"),
     ("owner", "POST /databases/shop/query", "SELECT 1", 404, "no such path below a database's base URL. SQL goes to /db/query, /db/execute or "
      "/db/request, after /databases/NAME for a named database\n", "/db/query"),
@@ -119,22 +123,26 @@ def set_up(c):
 
 
 def over_http(c, node, tokens):
-    front = node.front
+    """Returns the hints that it got."""
+    front, hints = node.front, set()
     for who, request, sql, status, body, reason in REQUESTS:
         headers = {"Content-Type": "application/json", "Authorization": "Bearer " + tokens[who] if who in tokens else front.secrets.authorization}
         # The harness's client would add a base URL.
         client = (http.client.HTTPSConnection(front.node_host, front.node_port, timeout=60, context=front.node_tls) if "/metrics" in request
                   else http.client.HTTPConnection(front.host, front.port, timeout=60))
-        client.request(*request.split(), json.dumps([sql]) if sql else None, headers)
+        client.request(*request.split(), None if sql is None else json.dumps([sql] if sql else []), headers)
         response = client.getresponse()
         text, said = response.read().decode(), response.getheader("X-Rq-Reason")
         client.close()
         c.check(status in (None, response.status) and body in (None, text) and (said is None if reason is None else reason in (said or "")),
                 f"{who}: {request} {sql}: {response.status} {text!r}, {said}")
+        hints.add(said)
+    return hints
 
 
 def with_tools(c, node, tokens):
-    front = node.front
+    """Returns the hints that they printed."""
+    front, hints = node.front, set()
     with socket.socket() as closed:
         closed.bind((front.host, 0))
         places = {"node": f"{front.node_host}:{front.node_port}", "raft": f"{front.node_host}:{node.raft_port}", "proxy": node.address(),
@@ -144,6 +152,25 @@ def with_tools(c, node, tokens):
             done = run(c, node, environment, *(word.format(**places) for word in command))
             c.check(done.returncode != 0 and done.stdout == "" and all((w.removeprefix("!") in done.stderr) != w.startswith("!") for w in words),
                     f"{who}: {command}: {done.returncode} {done.stdout!r} {done.stderr!r}")
+            hints.update(re.findall(r"^Hint: (.*)", done.stderr, re.MULTILINE))
+    return hints
+
+
+def rows_that_match_texts():
+    """The table `messages` of proto/hints.c: each pattern, with its hints."""
+    with open(os.path.join(cases.ROOT, "proto/hints.c"), encoding="utf-8") as f:
+        table = f.read().split("messages[] = {\n")[1].split("\n};")[0]
+    joined = re.sub(r'"\n +"', "", table)
+    rows = [[json.loads(text) for text in re.findall(r'"(?:[^"\\]|\\.)*"', row)] for row in joined.split("        { ")[1:]]
+    return {pattern: set(hints) - {""} for pattern, *hints in rows}
+
+
+def expect_every_row(c, hints):
+    rows = rows_that_match_texts()
+    texts = [text for row in rows.values() for text in row]
+    c.check(len(rows) > 20 and len(texts) == len(set(texts)), "proto/hints.c was read, and no two rows have the same hint")
+    missed = [pattern for pattern, row in rows.items() if not row & hints]
+    c.check(not missed, f"no mistake reaches these rows of proto/hints.c. Correct the pattern, or add a mistake here: {missed}")
 
 
 def expect_unready(c, proxy, words):
@@ -164,8 +191,7 @@ def expect_raft_port(c, host, port):
 
 def on_the_guides_setup(c):
     node, tokens = set_up(c)
-    over_http(c, node, tokens)
-    with_tools(c, node, tokens)
+    expect_every_row(c, over_http(c, node, tokens) | with_tools(c, node, tokens))
     expect_raft_port(c, node.front.node_host, node.raft_port)
     expect_unready(c, Proxy(c.args.rqd, [node.front.node_url], c.args.dir), "-ca-cert FILE")
 
