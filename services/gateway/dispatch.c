@@ -49,10 +49,12 @@ static void strip_authority(char **target, size_t *size) {
         }
 }
 
+static const char *empty_type(const endpoint *e) { return e->refusal != REFUSAL_TEXT ? API_JSON : NULL; }
+
 static void answer_method(http_conn *conn, const endpoint *e) {
         char allow[ROUTE_ALLOW_BYTES];
         const http_head head = { .status = 405, .error = ERROR_METHOD_NOT_ALLOWED,
-                                 .content_type = e->json ? API_JSON : NULL,
+                                 .content_type = empty_type(e),
                                  .allow = route_allow(endpoint_methods(e), allow) };
         reason_add(conn, "this path does not take this method. Use one that the Allow header lists");
         http_answer(conn, &head, (rq_bytes) {0}, (rq_bytes) {0});
@@ -72,9 +74,8 @@ static void answer_denied(gateway *gw, const audit_request *request, const acces
                 (void) snprintf(text, sizeof text, "%.*s", why.body_size, why.reason);
                 (void) snprintf(field, sizeof field, "X-Rq-Reason: %s\r\n", why.reason);
         }
-        const char *type = e->json ? API_JSON : NULL;
         const http_head head = { .status = 401, .error = lacks ? ERROR_FORBIDDEN : ERROR_UNAUTHORIZED,
-                                 .content_type = text[0] != '\0' ? reason_content_type(conn, 401, type) : type,
+                                 .content_type = text[0] != '\0' ? endpoint_text_type(e, 401) : empty_type(e),
                                  .authenticate = true, .fields = lacks ? NULL : field };
         http_refuse_with(conn, head, text);
 }
@@ -83,7 +84,7 @@ static void answer_denied(gateway *gw, const audit_request *request, const acces
 static void answer_forbidden(http_conn *conn, const endpoint *e, const failure_answer *refusal) {
         RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
         http_head head = { .status = refusal->status, .error = refusal->error, .retry_after_s = refusal->retry_after_s,
-                           .content_type = reason_content_type(conn, refusal->status, NULL),
+                           .content_type = endpoint_text_type(e, refusal->status),
                            .authenticate = refusal->status == 401 };
         const char *slash = refusal->status == 403 ? reason_of_missing_slash(conn) : NULL;
         reason_add_for(conn, refusal->error, refusal->text);
@@ -92,7 +93,7 @@ static void answer_forbidden(http_conn *conn, const endpoint *e, const failure_a
                 http_refuse_with(conn, head, document.size > 0 ? (const char *) document.data : refusal->text);
                 return;
         }
-        if (refusal->status != 403 || !endpoint_speaks_hrana(e)) {
+        if (refusal->status != 403 || e->refusal != REFUSAL_HRANA) {
                 http_refuse_with(conn, head, refusal->text);
                 return;
         }

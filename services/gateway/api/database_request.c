@@ -81,12 +81,12 @@ void database_request_refuse_path(http_conn *conn, const params *p, rq_bytes pat
                                  ? "no such path. A database's base URL is /databases/NAME/, as in "
                                    "/databases/NAME/db/query"
                                  : "no such path. " SQL_PATHS);
-        const char *text = p->base_bytes == 0 ? ""
-                           : may_lack_slash(p->database_name)
-                                   ? BELOW_BASE "A base URL is /databases/NAME/, with the final slash"
-                                   : BELOW_BASE SQL_PATHS;
-        const char *type = text[0] != '\0' ? reason_content_type(conn, 404, NULL) : NULL;
-        http_refuse_with(conn, (http_head) { .status = 404, .error = ERROR_NOT_FOUND, .content_type = type }, text);
+        if (p->base_bytes > 0 && may_lack_slash(p->database_name))
+                http_refuse_with(conn,
+                                 (http_head) { .status = 404, .error = ERROR_NOT_FOUND, .content_type = LIBSQL_TEXT },
+                                 BELOW_BASE "A base URL is /databases/NAME/, with the final slash");
+        else
+                http_refuse(conn, 404, ERROR_NOT_FOUND, p->base_bytes > 0 ? BELOW_BASE SQL_PATHS : "");
 }
 
 const char *database_request_name(const exchange *ex) {

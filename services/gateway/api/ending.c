@@ -36,8 +36,8 @@ static bool may_end(const exchange *ex) {
         if (endpoint_scope_of(ex->endpoint) != SCOPE_STATEMENTS || p->has_branch ||
             http_conn_request(ex->conn)->content_length > BODY_BYTES_MAX)
                 return false;
-        return ex->endpoint->functions == &tx_endpoint || endpoint_speaks_hrana(ex->endpoint) || p->named.size > 0 ||
-               hrana_baton_has_transaction(p->session);
+        return ex->endpoint->functions == &tx_endpoint || ex->endpoint->refusal == REFUSAL_HRANA ||
+               p->named.size > 0 || hrana_baton_has_transaction(p->session);
 }
 
 bool ending_admit(exchange *ex, resource_id exceeded) {

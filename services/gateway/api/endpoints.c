@@ -89,19 +89,19 @@
         ROW(sql,                     "/db/sql",               PREFIX, GET | POST,                   \
             MAY(QUERY),                  ANYBODY,                 JSON, BODY_SQL,  NOTHING)         \
         ROW(hrana_pipeline,          "/v2/pipeline",          EXACT,  POST,                         \
-            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+            MAY(QUERY),                  GRANT,                   HRANA, BODY_SQL, NOTHING)         \
         ROW(hrana_pipeline,          "/v3/pipeline",          EXACT,  POST,                         \
-            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+            MAY(QUERY),                  GRANT,                   HRANA, BODY_SQL, NOTHING)         \
         ROW(hrana_cursor,            "/v3/cursor",            EXACT,  POST,                         \
-            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+            MAY(QUERY),                  GRANT,                   HRANA, BODY_SQL, NOTHING)         \
         ROW(hrana_execute,           "/v1/execute",           EXACT,  POST,                         \
-            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+            MAY(QUERY),                  GRANT,                   HRANA, BODY_SQL, NOTHING)         \
         ROW(hrana_batch,             "/v1/batch",             EXACT,  POST,                         \
-            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+            MAY(QUERY),                  GRANT,                   HRANA, BODY_SQL, NOTHING)         \
         ROW(hrana_protobuf_pipeline, "/v3-protobuf/pipeline", EXACT,  POST,                         \
-            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+            MAY(QUERY),                  GRANT,                   HRANA, BODY_SQL, NOTHING)         \
         ROW(hrana_protobuf_cursor,   "/v3-protobuf/cursor",   EXACT,  POST,                         \
-            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+            MAY(QUERY),                  GRANT,                   HRANA, BODY_SQL, NOTHING)         \
         ROW(hrana_socket,            "/v3/socket",            EXACT,  GET,                          \
             EVERYBODY,                   ANYBODY,                 TEXT, BODY_ANY,  NOTHING)         \
         ROW(backup,                  "/db/backup",            PREFIX, GET,                          \
@@ -209,21 +209,19 @@
         ROW(root,                    "/",                     EXACT,  ANY & ~(GET | POST),          \
             EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(hrana_statements,        "/",                     EXACT,  POST,                         \
-            MAY(QUERY),                  GRANT,                   JSON, BODY_SQL,  NOTHING)         \
+            MAY(QUERY),                  GRANT,                   HRANA, BODY_SQL, NOTHING)         \
         ROW(root,                    "",                      EXACT,  ANY,                          \
             EVERYBODY,                   ANYBODY,                 TEXT, BODY_NONE, NOTHING)
-
-enum { TEXT = false, JSON = true };
 
 #define ROW(name, ...) extern const endpoint_functions name##_endpoint;
 ENDPOINTS(ROW)
 #undef ROW
 
 static const endpoint endpoints[] = {
-#define ROW(name, path_, match_, methods_, needs_, rule_, json_, body_, waits_)                                        \
+#define ROW(name, path_, match_, methods_, needs_, rule_, refusal_, body_, waits_)                                     \
         { .route = { .path = path_, .match = MATCH_##match_, .methods = (methods_), .needs = (needs_),                 \
                      .rule = rule_ },                                                                                  \
-          .json = json_,                                                                                               \
+          .refusal = REFUSAL_##refusal_,                                                                               \
           .body_bytes_max = (body_),                                                                                   \
           .waits_for = (waits_),                                                                                       \
           .functions = &name##_endpoint },
@@ -303,10 +301,6 @@ endpoint_scope endpoint_scope_of(const endpoint *e) {
                 if (scopes[i].functions == e->functions)
                         return scopes[i].scope;
         return SCOPE_CLUSTER;
-}
-
-bool endpoint_speaks_hrana(const endpoint *e) {
-        return e->json && (e->route.path[1] == 'v' || e->route.path[1] == '\0');
 }
 
 bool endpoint_only_reads(const endpoint *e) {

@@ -21,9 +21,6 @@ typedef enum endpoint_scope {
 
 endpoint_scope endpoint_scope_of(const endpoint *e);
 
-/* Whether its clients are libSQL's, over HTTP. */
-bool endpoint_speaks_hrana(const endpoint *e);
-
 /* Whether it only reads, whatever the method. */
 bool endpoint_only_reads(const endpoint *e);
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "request/endpoint.h"
 #include "request/holding.h"
 #include "request/reasons.h"
 #include "request/tally.h"
@@ -110,7 +111,7 @@ void api_refuse_no_leader(exchange *ex, unsigned status) {
 }
 
 void api_refuse_failed(exchange *ex, const failure_answer *answer) {
-        const char *type = answer->json ? API_JSON : reason_content_type(ex->conn, answer->status, API_TEXT);
+        const char *type = answer->json ? API_JSON : endpoint_text_type(ex->endpoint, answer->status);
         const http_head head = { .status = answer->status, .error = answer->error, .nosniff = !answer->json,
                                  .content_type = type,
                                  .retry_after_s = answer->retry_after_s, .authenticate = answer->status == 401 };

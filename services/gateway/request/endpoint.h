@@ -32,12 +32,26 @@ typedef struct endpoint_functions {
 #define BODY_SQL (UINT64_MAX - 1)
 #define BODY_ANY   UINT64_MAX
 
+typedef enum refusal_form {
+        REFUSAL_TEXT,
+        REFUSAL_JSON,  /* an empty refusal has the JSON content type */
+        REFUSAL_HRANA, /* the same, and its clients are libSQL's, over HTTP */
+} refusal_form;
+
 struct endpoint {
         route route;
-        bool json;                /* a refusal already has the JSON content type */
+        refusal_form refusal;
         uint64_t body_bytes_max;
         unsigned waits_for;       /* whose documents must have come before complete() is called: documents.h */
         const endpoint_functions *functions;
 };
+
+/* @libsql/client shows the text of a refusal only if its type has no charset. */
+#define LIBSQL_TEXT "text/plain"
+
+/* The content type of a refusal's text. */
+static inline const char *endpoint_text_type(const endpoint *e, unsigned status) {
+        return e->refusal == REFUSAL_HRANA && (status == 401 || status == 404) ? LIBSQL_TEXT : API_TEXT;
+}
 
 #endif

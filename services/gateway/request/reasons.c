@@ -26,18 +26,6 @@ const char *reason_of_missing_slash(const http_conn *conn) {
         return "to send SQL, add the final slash to the base URL: /databases/NAME/";
 }
 
-const char *reason_content_type(const http_conn *conn, unsigned status, const char *usual) {
-        static const char *const ends[] = { "/pipeline", "/cursor" };
-        const http_request *request = http_conn_request(conn);
-        const char *query = memchr(request->target, '?', request->target_size);
-        const size_t size = query != NULL ? (size_t) (query - request->target) : request->target_size;
-        for (size_t i = 0; (status == 401 || status == 404) && i < sizeof ends / sizeof ends[0]; i++)
-                if (size >= strlen(ends[i]) &&
-                    memcmp(request->target + size - strlen(ends[i]), ends[i], strlen(ends[i])) == 0)
-                        return "text/plain";
-        return usual;
-}
-
 void reason_add_for(http_conn *conn, error_code code, const char *refusal) {
         reason_add(conn, reason_of_missing_slash(conn) ?: hint_for_error(code, rq_bytes_text(refusal), HINT_FOR_HTTP));
 }

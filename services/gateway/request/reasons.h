@@ -14,8 +14,4 @@ void reason_add_for(http_conn *conn, error_code code, const char *refusal);
 /* For POST /databases/NAME, which was meant for the base URL: the remedy. Else NULL. */
 const char *reason_of_missing_slash(const http_conn *conn);
 
-/* The type of a refusal's text. @libsql/client shows a text only if its type has no charset. Returns that type for
- * refused credentials and unknown databases on its paths, and otherwise `usual`. */
-const char *reason_content_type(const http_conn *conn, unsigned status, const char *usual);
-
 #endif

@@ -140,6 +140,21 @@ def over_http(c, node, tokens):
     return hints
 
 
+def expect_types(c, node, tokens):
+    """@libsql/client shows a refusal's text only if its type has no charset."""
+    bare, usual = "text/plain", "text/plain; charset=utf-8"
+    for token, path, status, wanted in (
+            ("wrong", "shop/v2/pipeline", 401, bare), ("wrong", "shop/v3/cursor", 401, bare), ("wrong", "shop/db/query/pipeline", 401, usual),
+            (tokens["owner"], "shpo/v3-protobuf/pipeline", 404, bare), (tokens["owner"], "shpo/v1/execute", 404, bare),
+            (tokens["owner"], "shpo/db/query", 404, usual), (tokens["owner"], "v2/pipeline", 404, bare)):
+        client = http.client.HTTPSConnection(node.front.node_host, node.front.node_port, timeout=60, context=node.front.node_tls)
+        client.request("POST", "/databases/" + path, "{}", {"Content-Type": "application/json", "Authorization": "Bearer " + token})
+        response = client.getresponse()
+        found = (response.status, response.getheader("Content-Type"))
+        client.close()
+        c.check(found == (status, wanted), f"{path}: {found}")
+
+
 def with_tools(c, node, tokens):
     """Returns the hints that they printed."""
     front, hints = node.front, set()
@@ -192,6 +207,7 @@ def expect_raft_port(c, host, port):
 def on_the_guides_setup(c):
     node, tokens = set_up(c)
     expect_every_row(c, over_http(c, node, tokens) | with_tools(c, node, tokens))
+    expect_types(c, node, tokens)
     expect_raft_port(c, node.front.node_host, node.raft_port)
     expect_unready(c, Proxy(c.args.rqd, [node.front.node_url], c.args.dir), "-ca-cert FILE")
 
