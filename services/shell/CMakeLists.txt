@@ -3,7 +3,7 @@ include(GNUInstallDirs)
 
 # The parts are a library so that unit tests can link them.
 add_library(rq_shell_parts STATIC as_rqlite/as_rqlite.c as_rqlite/table.c core/copy_line.c core/copy_rows.c core/database_choice.c core/first_line.c core/answer_tree.c core/result_stream.c core/sql_context.c core/statements.c show/grid.c show/place.c show/plan.c show/records.c show/rows.c show/text.c show/value.c io/database_file.c io/history.c io/http.c io/http_quick.c io/mirror_state.c io/new_file.c io/page_file.c io/pager.c io/terminal.c
-            advice.c connection.c commands.c commands_cluster.c commands_copy.c commands_data.c commands_database.c commands_import.c commands_output.c commands_psql.c commands_schema.c commands_sql.c dump_script.c input.c moments.c node_sql.c options.c other_databases.c parameters.c profile.c row_group.c session.c
+            advice.c connection.c commands.c commands_cluster.c commands_copy.c commands_data.c commands_database.c commands_import.c commands_output.c commands_psql.c commands_schema.c commands_sql.c document.c dump_script.c input.c moments.c node_sql.c options.c other_databases.c parameters.c profile.c row_group.c session.c
             statement.c suggestion.c transaction.c words.c)
 target_include_directories(rq_shell_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_shell_parts PUBLIC rq_base rq_config rq_error_code PRIVATE rq_database rq_http rq_llhttp PkgConfig::EDIT Threads::Threads)

@@ -4,8 +4,7 @@
 #include "base/cleanup.h"
 #include "base/json_text.h"
 #include "commands.h"
-#include "core/answer_tree.h"
-#include "other_databases.h"
+#include "document.h"
 #include "show/text.h"
 
 /* Sends, and says what went wrong. Returns whether the node agreed. */
@@ -149,12 +148,16 @@ static void dump_node(session *s, FILE *file, const char *address) {
 }
 
 void command_sysdump(session *s, int count, char **words) {
-        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
-        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0}, status = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0}, status_tree = {0};
         const json_value *root;
         (void) count;
-        if (!ask(s, "GET", rq_bytes_text("nodes"), rq_bytes_of(NULL, 0), &answer) || !require_full_status(s))
+        if (!ask(s, "GET", rq_bytes_text("nodes"), rq_bytes_of(NULL, 0), &answer))
                 return;
+        if (!document_ask(&s->http, "GET", "status", &status, &status_tree, &root) && status.status == 403) {
+                session_refused(s, &status, false);
+                return;
+        }
         if (answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &root) < 0) {
                 session_error(s, "the server is not an rq node: its response is not the expected JSON");
                 return;

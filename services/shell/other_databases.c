@@ -2,6 +2,7 @@
 
 #include "base/cleanup.h"
 #include "base/database_settings.h"
+#include "document.h"
 
 enum { LISTED_MAX = 10, NAME_BYTES_MAX = 64 };
 
@@ -31,8 +32,7 @@ name_list switches_in(const json_value *object) {
 /* NULL: the node has no such document. */
 static const json_value *get(session *s, const char *path, http_answer *answer, answer_tree *tree) {
         const json_value *root = NULL;
-        http_send(&s->http, &(http_request) { .method = "GET", .path = rq_bytes_text(path) }, answer);
-        return answer->status == 200 && answer_tree_read(tree, &answer->body, JSON_NO_BLOBS, &root) >= 0 ? root : NULL;
+        return document_ask(&s->http, "GET", path, answer, tree, &root) ? root : NULL;
 }
 
 static bool is(const json_value *value, const char *text) {
@@ -50,14 +50,6 @@ bool user_lacks_permission(session *s, const char *permission, bool of_file) {
                 if (is(p, permission) || is(p, "all"))
                         return false;
         return true;
-}
-
-bool require_full_status(session *s) {
-        if (!user_lacks_permission(s, "status", false))
-                return true;
-        session_error_with_code(s, ERROR_SQLITE_AUTH, "the user lacks the permission status (403). "
-                                "An administrator can do this, or give you the permission with rqctl grant");
-        return false;
 }
 
 /* A node refuses a path that names another database than the host name does. */

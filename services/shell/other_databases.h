@@ -20,9 +20,6 @@ name_list switches_in(const json_value *object);
  * of_file: only a user of the -auth file needs it. */
 bool user_lacks_permission(session *s, const char *permission, bool of_file);
 
-/* A tenant gets the list of nodes, but no node's health. False after a message. */
-bool require_full_status(session *s);
-
 /* Whether --database, the base URL, the host name or a proxy selects a database. May ask the node. */
 bool is_database_selected(session *s);
 

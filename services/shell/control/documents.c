@@ -21,24 +21,6 @@ void control_done(control *c, const char *format, ...) {
         (void) fputc('\n', c->s.out);
 }
 
-bool document_ask(http_client *http, const char *method, const char *path, http_answer *answer, answer_tree *tree,
-                  const json_value **ret_root) {
-        http_send(http, &(http_request) { .method = method, .path = rq_bytes_text(path) }, answer);
-        const json_value *root;
-        if (answer->status != 200 || answer_tree_read(tree, &answer->body, JSON_NO_BLOBS, &root) != RQ_OK)
-                return false;
-        if (json_member(root, "reduced") == NULL) {
-                *ret_root = root;
-                return true;
-        }
-        /* A tenant's /status has no alarms, which must not pass for a healthy node. */
-        answer->status = 403;
-        answer->error = ERROR_SQLITE_AUTH;
-        answer->body.size = 0;
-        (void) rq_buf_append_text(&answer->body, "the user lacks the permission status");
-        return false;
-}
-
 void document_refused(control *c, const http_answer *answer) {
         if (answer->status == 200)
                 session_error(&c->s, "the server is not an rq node: its response is not the expected JSON");

@@ -3,14 +3,9 @@
 #define RQ_SHELL_CONTROL_DOCUMENTS_H
 
 #include "control/control.h"
-#include "core/answer_tree.h"
+#include "document.h"
 
-/* method: GET, POST or DELETE. Returns whether the answer is 200 and JSON; *ret_root lives as long as tree and answer.
- */
-bool document_ask(http_client *http, const char *method, const char *path, http_answer *answer, answer_tree *tree,
-                  const json_value **ret_root);
-
-/* Says why there was no such answer. */
+/* Says why document_ask() has failed. */
 void document_refused(control *c, const http_answer *answer);
 
 /* "a.b.c"; NULL: there is none. */

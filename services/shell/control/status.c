@@ -460,13 +460,16 @@ static const json_value *ask_leader(control *c, const json_value *nodes, http_an
         return NULL;
 }
 
-/* Whether this node is in no cluster, and so knows nothing of other nodes. Then it says so. */
-static bool is_in_no_cluster(control *c) {
+/* Whether there is nothing to show, because the user may not see it or the node is in no cluster. Then it says so. */
+static bool has_nothing_to_show(control *c) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *status = NULL;
-        if (!document_ask(&c->s.http, "GET", "status", &answer, &tree, &status))
-                return false;
+        if (!document_ask(&c->s.http, "GET", "status", &answer, &tree, &status)) {
+                if (answer.status == 403)
+                        session_refused(&c->s, &answer, false);
+                return answer.status == 403;
+        }
         const json_value *forming = document_find(status, "store.raft.forming"),
                          *why = forming != NULL ? forming : document_find(status, "store.raft.joining");
         const json_value *behind = document_find(status, "store.raft.left_behind");
@@ -500,10 +503,8 @@ static void look(control *c) {
                 return;
         }
         const json_value *nodes = json_member(root, "nodes");
-        if (!require_full_status(&c->s))
-                return;
         const json_value *leaders_view = nodes != NULL ? ask_leader(c, nodes, &leaders, &leaders_tree) : NULL;
-        if (leaders_view == NULL && is_in_no_cluster(c))
+        if (leaders_view == NULL && has_nothing_to_show(c))
                 return;
         const json_value *writes = document_find(leaders_view, "store.raft.witness.text");
         if (writes != NULL)

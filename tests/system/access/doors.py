@@ -247,8 +247,9 @@ def an_owner_sees_no_other_tenant(c):
         f.write("x\n1\n")
     done = tool(c, admin.node, "rqsql", "--database", "shop", ".import rows.csv t", env={"RQSQL_TOKEN": owner.token})
     c.check(done.returncode == 0 and owner.within("shop").rows("SELECT count(*) FROM t") == [(1,)], f".import: {done.stderr}")
-    done = tool(c, admin.node, "rqctl", "status", env={"RQSQL_TOKEN": owner.token})
-    c.check(done.returncode != 0 and "permission status" in done.stdout + done.stderr, f"rqctl status: {done.stdout} {done.stderr}")
+    for command in (("rqctl", "status"), ("rqsql", "--database", "shop", ".sysdump dump.txt")):
+        done = tool(c, admin.node, *command, env={"RQSQL_TOKEN": owner.token})
+        c.check(done.returncode != 0 and done.stdout == "" and "permission status (403)" in done.stderr, f"{command}: {done.stdout} {done.stderr}")
 
 
 def changes(c):
