@@ -10,15 +10,21 @@ rq_bytes field_take(rq_bytes *rest, char separator) {
         return rq_bytes_of(all.data, size);
 }
 
-static bool is_blank(uint8_t c) { return c == ' ' || c == '\t'; }
+static bool is_among(uint8_t c, const char *set) {
+        while (*set != '\0' && (uint8_t) *set != c)
+                set++;
+        return *set != '\0';
+}
 
-rq_bytes field_trim(rq_bytes text) {
-        while (text.size > 0 && is_blank(text.data[0]))
+rq_bytes field_trim_any(rq_bytes text, const char *set) {
+        while (text.size > 0 && is_among(text.data[0], set))
                 text = rq_bytes_of(text.data + 1, text.size - 1);
-        while (text.size > 0 && is_blank(text.data[text.size - 1]))
+        while (text.size > 0 && is_among(text.data[text.size - 1], set))
                 text.size--;
         return text;
 }
+
+rq_bytes field_trim(rq_bytes text) { return field_trim_any(text, " \t"); }
 
 bool field_equals_ignoring_case(rq_bytes a, rq_bytes b) {
         return a.size == b.size &&

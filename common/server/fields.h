@@ -7,7 +7,9 @@
 /* Returns the text before the first separator, or all of it. *rest becomes the text after the separator. */
 rq_bytes field_take(rq_bytes *rest, char separator);
 
-/* Without spaces and tabs at either end. */
+/* Without these characters at either end. */
+rq_bytes field_trim_any(rq_bytes text, const char *set);
+/* The same for spaces and tabs. */
 rq_bytes field_trim(rq_bytes text);
 
 bool field_equals_ignoring_case(rq_bytes a, rq_bytes b);

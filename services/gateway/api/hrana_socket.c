@@ -11,6 +11,7 @@
 #include "hrana/socket_streams.h"
 #include "request/audit.h"
 #include "request/endpoint.h"
+#include "server/fields.h"
 #include "request/parsing.h"
 #include "request/permit.h"
 #include "request/shares.h"
@@ -140,7 +141,7 @@ static void check_hello(hrana_socket *s, access_stage stage) {
 
 /* The socket may be gone after it. */
 static void take_hello(hrana_socket *s, rq_bytes token) {
-        token = basic_auth_trim(token);
+        token = field_trim_any(token, CREDENTIALS_PADDING);
         s->shown = access_token_hash(s->ex->gw->access, token);
         s->owner = access_token_identity(s->ex->gw->access, token);
         if (token.size > JWT_BYTES_MAX)

@@ -125,6 +125,5 @@ denial_text denial_of_header(const access_answer *answer, rq_bytes authorization
 denial_text denial_of_token(const access_answer *answer, rq_bytes token, bool is_enabled) {
         if (answer->why != DENIAL_UNTOLD)
                 return describe(answer->why, answer->problem);
-        return describe(token.size == 0 ? DENIAL_NO_CREDENTIALS : judge_token(basic_auth_trim(token), is_enabled),
-                        NULL);
+        return describe(token.size == 0 ? DENIAL_NO_CREDENTIALS : judge_token(token, is_enabled), NULL);
 }

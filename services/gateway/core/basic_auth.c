@@ -3,10 +3,9 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "server/fields.h"
 
 static const char *const schemes[] = { [SCHEME_BASIC] = "Basic", [SCHEME_BEARER] = "Bearer" };
-
-static bool is_padding(uint8_t c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n' || c == '"' || c == '\''; }
 
 auth_scheme basic_auth_scheme(rq_bytes header) {
         for (auth_scheme scheme = 0; scheme < SCHEME_OTHER; scheme++) {
@@ -18,17 +17,9 @@ auth_scheme basic_auth_scheme(rq_bytes header) {
         return SCHEME_OTHER;
 }
 
-rq_bytes basic_auth_trim(rq_bytes value) {
-        while (value.size > 0 && is_padding(value.data[0]))
-                value = rq_bytes_of(value.data + 1, value.size - 1);
-        while (value.size > 0 && is_padding(value.data[value.size - 1]))
-                value.size--;
-        return value;
-}
-
 static rq_bytes value_after(rq_bytes header, auth_scheme scheme) {
         const size_t size = strlen(schemes[scheme]);
-        return basic_auth_trim(rq_bytes_of(header.data + size, header.size - size));
+        return field_trim_any(rq_bytes_of(header.data + size, header.size - size), CREDENTIALS_PADDING);
 }
 
 rq_bytes basic_auth_bearer_token(rq_bytes header) {

@@ -24,8 +24,8 @@ bool basic_auth_decode(rq_bytes value, basic_auth *ret_auth);
 typedef enum auth_scheme { SCHEME_BASIC, SCHEME_BEARER, SCHEME_OTHER } auth_scheme;
 auth_scheme basic_auth_scheme(rq_bytes header);
 
-/* Removes the whitespace and quotes that files of settings leave around a value. No credentials contain any. */
-rq_bytes basic_auth_trim(rq_bytes value);
+/* The whitespace and quotes that configuration files leave around a value. No credentials contain any. */
+#define CREDENTIALS_PADDING " \t\r\n\"'"
 
 /* What follows "Bearer"; empty: the header has another scheme. */
 rq_bytes basic_auth_bearer_token(rq_bytes header);
