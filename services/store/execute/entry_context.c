@@ -156,10 +156,12 @@ rq_err entry_set_level(entry_context *c, uint32_t level) {
                 return RQ_ENOMEM;
         entry_follow_level(c, level);
         if (level >= SQL_RULES_0_5 && c->level < SQL_RULES_0_5) {
-                extensions_refuse_nondeterministic(c->home.extensions, c->db);
+                const bool is_writer = !c->home.is_view && !c->home.is_branch;
+                extensions_refuse_nondeterministic(c->home.extensions, c->db,
+                                                   is_writer ? NULL : &c->functions.allows_local);
                 if (bundled_functions_install(c->db, c->home.extensions) < 0)
                         return RQ_ENOMEM;
-                if (!c->home.is_view && !c->home.is_branch)
+                if (is_writer)
                         entry_reload_schema(c); /* its expressions were resolved without these functions */
         }
         c->level = level;

@@ -1,7 +1,5 @@
 #include "execute/local_statements.h"
 
-#include <stdio.h>
-
 #include "base/clock.h"
 #include "execute/sql_outcome.h"
 #include "execute/unit.h"
@@ -13,21 +11,36 @@ static bool is_private(const request_run *r) {
                (r->no_writes != NULL && (r->is_nested || r->no_writes != &write_in_query));
 }
 
-local_use local_use_of(const request_run *r, const statement *st, bool is_whole_text) {
-        if (is_private(r))
-                return st->readonly || st->writes_temporary ? LOCAL_PRIVATE : LOCAL_REFUSED;
-        /* A commit can't check that the rows of a local read are still the same. */
-        if (!st->readonly || st->may_flush || (r->digests && st->reads_rows))
-                return LOCAL_REFUSED;
-        return !st->uses_private_module || (r->digests && r->count == 1 && is_whole_text) ? LOCAL_READ : LOCAL_REFUSED;
+/* Whether other nodes can skip the statement. A commit can't check that the rows of such a read are still the same. */
+static bool may_be_skipped(const request_run *r, const statement *st, bool is_whole_text) {
+        const bool is_own_step = r->c->home.is_view && r->digests && r->count == 1 && is_whole_text;
+        return st->readonly && !st->may_flush && !(r->digests && st->reads_rows) && (!st->is_private || is_own_step);
 }
 
-/* The client of a request with `transaction` would conclude from an ordinary error that nothing was committed. */
-static void answer_failure(request_run *r, int code, bool rows_begun, const char *problem) {
-        char text[RUN_PROBLEM_BYTES];
-        (void) snprintf(text, sizeof text, "%.300s%s", problem,
-                        r->transaction ? ". The request was not rolled back, since only this node ran this read" : "");
-        request_run_answer_problem(r, code, r->transaction ? ERROR_RESULT_LOST : ERROR_NONE, rows_begun, text, true);
+static bool is_unwritten_transaction(const request_run *r) {
+        return r->c->home.is_view && !r->is_nested && sqlite3_txn_state(r->c->db, "main") != SQLITE_TXN_WRITE;
+}
+
+static bool is_answered(const request_run *r, bool last) { return last && r->entry->mode == RQ__SQL_MODE__SQL_REQUEST; }
+
+local_use local_admit(request_run *r, const statement *st, bool first, bool last) {
+        if (!st->readonly && !st->writes_temporary)
+                return LOCAL_REFUSED;
+        if (is_private(r))
+                return LOCAL_PRIVATE;
+        if (!may_be_skipped(r, st, first && last)) {
+                if (!is_unwritten_transaction(r))
+                        return LOCAL_REFUSED;
+                r->bars_writes = true;
+                return LOCAL_PRIVATE;
+        }
+        /* Its failure on one node could not roll the request back on the others. */
+        if (r->transaction && is_answered(r, last)) {
+                if (r->writes)
+                        return LOCAL_REFUSED;
+                r->bars_writes = true;
+        }
+        return LOCAL_READ;
 }
 
 static void answer_rows(request_run *r, const statement *st) {
@@ -57,9 +70,9 @@ static void answer_rows(request_run *r, const statement *st) {
         if (r->error >= 0 && (has_ended || code == SQLITE_ROW || code == SQLITE_OK))
                 r->error = RQ_ENOMEM;
         if (r->error >= 0 && !unit_blames_machine(r, code))
-                answer_failure(r, code, rows_begun,
-                               is_exhausted ? "the read exceeded -write-step-budget: send it to /db/query"
-                                            : sqlite3_errmsg(c->db));
+                request_run_answer_problem(r, code, ERROR_NONE, rows_begun,
+                                           is_exhausted ? "the read exceeded -write-step-budget: send it to /db/query"
+                                                        : sqlite3_errmsg(c->db), true);
 }
 
 run_next local_read(request_run *r, const statement *st, parameter_cursor *cursor, bool last) {
@@ -68,17 +81,18 @@ run_next local_read(request_run *r, const statement *st, parameter_cursor *curso
         if (r->error < 0)
                 return RUN_FAILED;
         const bool fails = unbound[0] != '\0';
-        r->is_local_step = st->uses_private_module;
+        r->is_local_step = st->is_private;
         r->failed |= fails;
         request_run_count(r, fails ? SQLITE_ERROR : SQLITE_DONE, 0, 0);
         if (fails)
                 request_run_answer_problem(r, SQLITE_ERROR, ERROR_NONE, false, unbound, true);
         else if (r->json == NULL || !last)
                 return RUN_GOES_ON;
-        else if (r->entry->mode != RQ__SQL_MODE__SQL_REQUEST)
+        else if (!is_answered(r, last))
                 json_write_result(r->json, false, 0, 0, 0);
         else if (r->index != 0 && r->index == r->c->skips_local_index)
-                answer_failure(r, SQLITE_ERROR, false, "the read needs too much memory: send it to /db/query");
+                request_run_answer_problem(r, SQLITE_ERROR, ERROR_NONE, false,
+                                           "the read needs too much memory: send it to /db/query", true);
         else
                 answer_rows(r, st);
         return run_next_of(r, fails);

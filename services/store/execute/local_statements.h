@@ -12,8 +12,9 @@ typedef enum local_use {
         LOCAL_READ,    /* other nodes do, or may: local_read() */
 } local_use;
 
-/* st: of statements_prepare_local(). is_whole_text: its text has no other statement. */
-local_use local_use_of(const request_run *r, const statement *st, bool is_whole_text);
+/* Decides how st, of statements_prepare_local(), may run. Where only a transaction without writes can have it, this
+ * sets r->bars_writes. first, last: of its text. */
+local_use local_admit(request_run *r, const statement *st, bool first, bool last);
 
 /* Runs a read only where somebody gets its rows. Whatever it returns, and even if it fails, its outcome is success, and
  * later statements find the connection as they do on a node that has skipped it. last: of its text. */

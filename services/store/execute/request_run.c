@@ -62,15 +62,19 @@ static const char *end_left_open(request_run *r) {
 
 /* NULL: the next statement may write. */
 static const write_refusal *refusal_of_writes(const request_run *r) {
-        return r->no_writes == NULL && r->c->open.reads_only ? &write_in_read_transaction : r->no_writes;
+        return r->no_writes != NULL    ? r->no_writes
+               : r->c->open.reads_only ? &write_in_read_transaction
+               : r->bars_writes        ? &write_after_local_read
+                                       : NULL;
 }
 
 /* Temporary tables need no right to write. If such a statement reaches the database through a temporary trigger, it
- * changes only the view, which this user cannot commit. */
+ * changes only the view, which cannot be committed. */
 static bool may_write(const request_run *r, const statement *st) {
-        return refusal_of_writes(r) == NULL ||
-               (r->no_writes == &write_without_permission && r->c->home.is_view && !r->c->open.reads_only &&
-                (st->writes_temporary || st->is_void));
+        const write_refusal *refusal = refusal_of_writes(r);
+        return refusal == NULL ||
+               ((refusal == &write_without_permission || refusal == &write_after_local_read) && r->c->home.is_view &&
+                !r->c->open.reads_only && (st->writes_temporary || st->is_void));
 }
 
 static run_next refuse_write(request_run *r) {
@@ -203,7 +207,7 @@ static run_next run_local(request_run *r, const Rq__Statement *text, rq_bytes sq
         if (r->error < 0 || st.problem != NULL)
                 return r->error < 0 ? RUN_FAILED : answer_unprepared(r, &st, text);
         const bool last = statements_blank(*ret_rest);
-        const local_use use = local_use_of(r, &st, is_first && last);
+        const local_use use = local_admit(r, &st, is_first, last);
         if (use == LOCAL_REFUSED) {
                 statements_release(c->statements, &st);
                 r->error = prepare(c, sql, false, &st, ret_rest); /* for its message */
@@ -214,8 +218,8 @@ static run_next run_local(request_run *r, const Rq__Statement *text, rq_bytes sq
         c->functions.allows_local = true;
         const run_next next = use == LOCAL_PRIVATE ? run_prepared(r, &st, cursor, *ret_rest)
                                                    : local_read(r, &st, cursor, last);
+        statements_release(c->statements, &st); /* this may call an aggregate's last function */
         c->functions.allows_local = false;
-        statements_release(c->statements, &st);
         return next;
 }
 

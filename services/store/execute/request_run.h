@@ -62,6 +62,7 @@ typedef struct request_run {
         bool stopped_at_rows; /* that statement changes rows, and finds no table by a value */
         uint64_t local_steps; /* of its local reads, which have a step budget of their own */
         bool is_local_step;  /* the step is one local read that only this node can prepare: no entry has it */
+        bool bars_writes;    /* its transaction has had a local statement that no write may accompany */
         uint64_t hash;
         bool inserted;       /* a statement has reported a new rowid; the caller resets it */
         bool digests;        /* what the client is told is digested, into */

@@ -8,6 +8,11 @@ const write_refusal write_in_read_transaction = {
         SQLITE_READONLY, ERROR_NONE, "attempt to write in a read-only transaction: begin it without READONLY"
 };
 const write_refusal write_without_permission = { SQLITE_AUTH, ERROR_NONE, STATEMENTS_READS_ONLY };
+const write_refusal write_after_local_read = {
+        SQLITE_READONLY, ERROR_NONE,
+        "attempt to write in a transaction that has used a value which may differ between nodes, such as "
+        "sqlite_version(): send that statement outside of the transaction"
+};
 
 const write_refusal *write_refusal_of(const Rq__Request *request) {
         if (!request_reads_only(request))

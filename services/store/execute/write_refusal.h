@@ -11,7 +11,7 @@ typedef struct write_refusal {
         const char *text;
 } write_refusal;
 
-extern const write_refusal write_in_query, write_in_read_transaction, write_without_permission;
+extern const write_refusal write_in_query, write_in_read_transaction, write_without_permission, write_after_local_read;
 
 /* NULL: the request may write. */
 const write_refusal *write_refusal_of(const Rq__Request *request);

@@ -159,11 +159,13 @@ static int on_function(authorizer *a, const char *name) {
                 return refuse(a, "no such function: %s, until all nodes of the cluster have version %s", name,
                               is_vector ? "0.3" : "0.2");
         }
-        a->needs_local = allowed_is_local_function(name) && !extensions_define(a->extensions, name);
-        if (a->needs_local && a->allows_local) {
-                a->needs_local = false;
+        const bool is_private = extensions_define(a->extensions, name),
+                   is_local = is_private || allowed_is_local_function(name);
+        if (is_local && a->allows_local) {
+                a->seen.is_private |= is_private;
                 return SQLITE_OK;
         }
+        a->needs_local = is_local;
         return refuse(a, "function %s is not available in a write: its result may differ between nodes", name);
 }
 
@@ -237,7 +239,7 @@ static int on_local_read(authorizer *a, const char *table, int flags) {
         const bool is_passive = is_private || (is_function && (strncasecmp(table, "json", 4) == 0 ||
                                                                (strncasecmp(table, "pragma_", 7) == 0 &&
                                                                 strcasestr(table, "_check") == NULL)));
-        a->seen.uses_private_module |= is_private;
+        a->seen.is_private |= is_private;
         a->seen.may_flush |= (is_function || (flags & USE_VIRTUAL) != 0) && !is_passive;
         a->seen.reads_rows |= !is_passive && (flags & USE_VIEW) == 0 && !is_schema_table(table);
         return SQLITE_OK;

@@ -23,7 +23,7 @@ typedef struct statement_traits {
         bool lengthy; /* it may not run on the loop */
         bool calls, reads_page; /* it calls a function; it reads sqlite_schema.rootpage */
         bool asks_pragma, asks_data_version, finds_tables;
-        bool reads_rows, may_flush, uses_private_module; /* only with allows_local; see statement */
+        bool reads_rows, may_flush, is_private; /* only with allows_local; see statement */
         bool sets_header;   /* user_version or application_id */
         bool reads_answers; /* it reads the idempotency records */
         bool asks_journal_mode; /* it asks for the journal mode, and sets none */

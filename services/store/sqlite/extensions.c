@@ -17,7 +17,7 @@
 #include "sqlite/archive.h"
 #include "sqlite/extension_names.h"
 
-extern void rq_sqlite_refuse_function(sqlite3 *db, const char *name);
+extern void rq_sqlite_refuse_function(sqlite3 *db, const char *name, const bool *is_allowed);
 
 typedef struct extension {
         char *path;
@@ -281,10 +281,10 @@ bool extensions_next_refused(const extensions *e, size_t *at, const char **ret_f
         return false;
 }
 
-void extensions_refuse_nondeterministic(const extensions *e, sqlite3 *db) {
+void extensions_refuse_nondeterministic(const extensions *e, sqlite3 *db, const bool *is_allowed) {
         const char *function, *file;
         for (size_t at = 0; extensions_next_refused(e, &at, &function, &file);)
-                rq_sqlite_refuse_function(db, function);
+                rq_sqlite_refuse_function(db, function, is_allowed);
 }
 
 bool extensions_define(const extensions *e, const char *function) {

@@ -36,8 +36,9 @@ rq_err extensions_load(const extensions *e, sqlite3 *db);
 bool extensions_next_refused(const extensions *e, size_t *at, const char **ret_function, const char **ret_file);
 
 /* Makes the functions that a write may not use fail when db calls them, also where the authorizer doesn't see the
- * call: in a DEFAULT, a stored CHECK, or a virtual table's own statement. It can't be undone. e may be NULL. */
-void extensions_refuse_nondeterministic(const extensions *e, sqlite3 *db);
+ * call: in a DEFAULT, a stored CHECK, or a virtual table's own statement. While *is_allowed they work, but can run no
+ * SQL of their own. is_allowed is borrowed until db is closed. It and e may be NULL. */
+void extensions_refuse_nondeterministic(const extensions *e, sqlite3 *db, const bool *is_allowed);
 
 /* Whether an extension has this function at all. e may be NULL. Case-insensitive. */
 bool extensions_define(const extensions *e, const char *function);

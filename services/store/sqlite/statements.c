@@ -515,7 +515,7 @@ rq_err statements_prepare_local(statements *s, rq_bytes sql, statement *ret, rq_
         ret->local = true;
         ret->reads_rows = s->loose->traits.reads_rows;
         ret->may_flush = s->loose->traits.may_flush;
-        ret->uses_private_module = s->loose->traits.uses_private_module;
+        ret->is_private = s->loose->traits.is_private;
         return RQ_OK;
 }
 

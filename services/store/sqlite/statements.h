@@ -81,7 +81,7 @@ typedef struct statement {
         /* Of statements_prepare_local(): */
         bool reads_rows;      /* of a table, except for the schema */
         bool may_flush;       /* it uses a virtual table in a way that may write what that holds back */
-        bool uses_private_module; /* one that STATEMENTS_WRITER lacks, such as dbstat */
+        bool is_private;      /* the writer cannot run it: it uses dbstat, or a nondeterministic extension */
         bool brief;           /* it calls only functions that are brief (core/allowed.h) */
         /* BEGIN, SAVEPOINT and the like: the statement must not be stepped, the caller does what it
          * means. */

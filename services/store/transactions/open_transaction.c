@@ -449,6 +449,7 @@ void open_transaction_execute(open_transaction *t, const Rq__Request *query, con
 transaction_outcome open_transaction_conclude(open_transaction *t) {
         t->suspect |= t->run.error < 0;
         t->may_try &= !t->run.failed; /* the entry lacks what may have caused the failure, such as as_query */
+        t->may_try &= !t->run.bars_writes; /* a replay would give other values */
         const transaction_outcome outcome = outcome_of_step(t, t->query, t->seed);
         t->stop = NULL;
         t->query = NULL;
@@ -582,10 +583,12 @@ transaction_outcome open_transaction_commit(open_transaction *t, const Rq__Reque
                 return break_off(t, problem);
         const json_options options = stmt_rows_options(query->render, query->error_codes);
         const bool changed = sqlite3_txn_state(t->context.db, "main") == SQLITE_TXN_WRITE;
-        if (request_run_keys_open(&t->run)) {
+        const bool is_barred = changed && t->run.bars_writes; /* a temporary trigger has written */
+        if (is_barred || request_run_keys_open(&t->run)) {
                 json_begin(t->context.json, &options);
-                json_note_code(t->context.json, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY);
-                json_error_result(t->context.json, "FOREIGN KEY constraint failed", false);
+                json_note_code(t->context.json, is_barred ? ERROR_SQLITE_READONLY : ERROR_SQLITE_CONSTRAINT_FOREIGNKEY);
+                json_error_result(t->context.json,
+                                  is_barred ? write_after_local_read.text : "FOREIGN KEY constraint failed", false);
                 json_end(t->context.json, NULL);
                 t->answer_is_entry = false;
                 t->ids.count = 0;

@@ -57,8 +57,8 @@ const char *open_transaction_restore(open_transaction *t) {
 /* --- on the current state: docs/decisions/0180 ------------------------------------------- */
 
 static bool is_repeatable(const open_transaction *t) {
-        return !t->context.has_temporary && !t->schema_changed && t->entry.size <= REPEAT_BYTES_MAX &&
-               t->vm_steps <= REPEAT_STEPS_MAX;
+        return !t->context.has_temporary && !t->schema_changed && !t->run.bars_writes &&
+               t->entry.size <= REPEAT_BYTES_MAX && t->vm_steps <= REPEAT_STEPS_MAX;
 }
 
 bool open_transaction_wants_lock(const open_transaction *t, const Rq__Request *query) {

@@ -26,6 +26,7 @@ SOURCE = os.path.join(HERE, "../../unit/store/extension/rot13.c")
 PACKAGES = ("sqlite-vec==0.1.9", "sqlite-sqlean==0.1")
 NO_REGISTRY = re.compile(r"Temporary failure in name resolution|NewConnectionError|ConnectTimeout|Network is unreachable|ProxyError", re.I)
 NEAREST = "SELECT rowid, round(distance, 3), note FROM place WHERE at MATCH '[0, 0]' AND k = 4 ORDER BY distance"
+SQLITE_AUTH = 23
 
 
 class Case(cases.Case):
@@ -93,6 +94,29 @@ def indirect_calls(c):
             said = attempt(path, "INSERT INTO t(v) SELECT v FROM " + source)
             c.check(b"pragma_database_list" in said, "%s at %s: %r" % (source, path, said))
     execute(node, "CREATE VIRTUAL TABLE pragma_notes USING fts5(v)", "INSERT INTO pragma_notes VALUES('a')")
+
+
+def reads_in_transactions(c):
+    """Nondeterministic functions work wherever their results can't reach the database, and can't write themselves."""
+    def in_session(*texts):
+        path = json.loads(ask(node, "POST", "/session").body)["path"] + "db/request"
+        found = [json.loads(ask(node, "POST", path, [text]).body)["results"][0] for text in texts]
+        return ["error" if "error" in result else result.get("values") for result in found]
+
+    node, write = c.ready("-extensions-path", c.rot13()), "INSERT INTO t VALUES(1)"
+    execute(node, "CREATE TABLE t(v DEFAULT (dice()))")
+    found = in_session("BEGIN", write, "SELECT dice()", write, "INSERT INTO t DEFAULT VALUES", "SELECT dice() FROM t", "COMMIT")
+    c.check(found == [None, None, [[4]], None, "error", "error", None], "between writes: %s" % found)
+    found = in_session("BEGIN", "SELECT dice(), tally() FROM t", write, "COMMIT")
+    c.check(found == [None, [[4, 2]], "error", None], "with a table: %s" % found)
+    found = in_session("CREATE TEMP TABLE x AS SELECT dice()", "SELECT *, dice() FROM x")
+    c.check(found == [None, [[4, 4]]], "with a temporary table: %s" % found)
+    for sql in ("DELETE FROM t", "COMMIT", "ROLLBACK", "PRAGMA user_version = 1"):
+        found = in_session("BEGIN", write, "SELECT run('%s')" % sql, "COMMIT")
+        c.check(found == [None, None, [[SQLITE_AUTH]], None], "a function that runs %s: %s" % (sql, found))
+    c.check(query(node, "SELECT count(*), sum(v) FROM t") == [(6, 6)], "exactly the client's writes are committed")
+    said = ask(node, "POST", "/db/request", [write, "SELECT dice()"]).body
+    c.check(b"function dice is not available in a write" in said, "in a request with writes: %r" % said)
 
 
 def wrong_paths(c):
@@ -388,7 +412,7 @@ def a_moment_with_all_that_the_cluster_had(c):
     """The schema also names a function that none of the cluster's extensions had."""
     giver = c.ready("-extensions-path", c.rot13())
     execute(giver, "CREATE TABLE t(v)", "CREATE TABLE places(v)", "CREATE TRIGGER r AFTER INSERT ON places BEGIN SELECT st_isempty(new.v); END")
-    node = latest_of(c, giver, "INSERT INTO t VALUES(rot13('gjb'))")
+    node = latest_of(c, giver, "SELECT sqlite_version(); INSERT INTO t VALUES(rot13('gjb'))")
     node.command[-1:-1] = ["-extensions-path", c.rot13()]
     node.start()
     node.wait_ready()
@@ -444,7 +468,7 @@ def main():
         raise SystemExit("no C compiler")
     args.libraries = os.path.join(os.path.abspath(ROOT), "build-extensions")
     build_own(os.path.join(args.libraries, "own"), compiler)
-    own = (functions, indirect_calls, wrong_paths, functions_in_the_schema, other_extensions, restored_without_it, a_moment_without_it, a_moment_whose_log_alone_needs_it, a_moment_with_all_that_the_cluster_had, a_moment_of_what_never_had_it)
+    own = (functions, indirect_calls, reads_in_transactions, wrong_paths, functions_in_the_schema, other_extensions, restored_without_it, a_moment_without_it, a_moment_whose_log_alone_needs_it, a_moment_with_all_that_the_cluster_had, a_moment_of_what_never_had_it)
     if args.no_downloads:
         return cases.main(own, Case, args)
     missing = install_packages(os.path.join(args.libraries, "ext"))

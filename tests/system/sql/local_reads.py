@@ -12,6 +12,7 @@ from http_api.base_urls import Base, create, started
 
 WRITE = "INSERT INTO t(v) VALUES(random())"
 DBSTAT = "SELECT count(*) > 0 FROM dbstat"
+FAILING = "SELECT abs(-9223372036854775807 - (file != '')) FROM pragma_database_list"
 READS = ["SELECT sqlite_version()", "SELECT sqlite_source_id(), fts5_source_id()", "SELECT sqlite_compileoption_get(0), sqlite_compileoption_used('THREADSAFE')",
          "SELECT subtype(json('1'))", "SELECT page_size FROM pragma_page_size", "SELECT name FROM pragma_database_list LIMIT 1",
          "SELECT count(*) FROM pragma_compile_options", "SELECT page_count > 0 FROM pragma_page_count, sqlite_schema LIMIT 1"]
@@ -36,7 +37,7 @@ def in_session(b: Base, texts: list[str]) -> list[dict]:
 def every_place(c: cases.Case) -> None:
     b = Base(started(c))
     branch = "/db/request?branch=" + b.json("POST", "/db/branches")["branch"]
-    in_entries = {"next to writes": lambda texts: results(b, "/db/request", texts), "?transaction": lambda texts: results(b, "/db/request?transaction", texts),
+    in_entries = {"next to writes": lambda texts: results(b, "/db/request", texts),
                   "with a key": lambda texts: results(b, "/db/request", texts, Idempotency_Key=os.urandom(8).hex())}
     others = {"/db/tx": lambda texts: in_transaction(b, texts), "concurrent": lambda texts: in_transaction(b, texts, "?concurrent"),
               "BEGIN IMMEDIATE": lambda texts: in_session(b, ["BEGIN IMMEDIATE", *texts, "COMMIT"])[1:-1], "branch": lambda texts: results(b, branch, texts),
@@ -52,21 +53,60 @@ def every_place(c: cases.Case) -> None:
     c.check(b'"error"' not in stream, f"on a stream: {stream}")
     temporary = ["CREATE TEMP TABLE x AS SELECT sqlite_version(), count(*) FROM dbstat", "SELECT count(*) FROM x"]
     c.check(in_session(b, temporary)[1].get("values") == results(b, branch, temporary)[1].get("values") == [[1]], "in a temporary table")
-    c.check("error" in in_transaction(b, ["SELECT sqlite_version(), v FROM t", WRITE])[0], "rows that a commit could not check")
+
+
+def errors(found: list[dict]) -> list[bool]:
+    return ["error" in result for result in found]
+
+
+def atomic_requests(c: cases.Case) -> None:
+    """One node's failure could not roll back the others, so an error never accompanies a commit."""
+    b = Base(started(c))
+    before, path = b.values("SELECT count(*) FROM t"), "/db/request?transaction"
+    for read in (READS[0], FAILING):
+        for texts in ([read, WRITE], [WRITE, read]):
+            c.check(errors(results(b, path, texts))[-1], f"{texts} is refused")
+    c.check(b.values("SELECT count(*) FROM t") == before, "nothing was written")
+    c.check(errors(results(b, path, READS, Idempotency_Key="reads")) == [False] * len(READS), "reads alone, in an entry")
+    c.check(errors(results(b, "/db/execute?transaction", [FAILING, WRITE, FAILING])) == [False] * 3, "where nobody gets the rows")
+
+
+def transactions_without_writes(c: cases.Case) -> None:
+    """A commit could not check these reads, so they and a write exclude each other, in either order."""
+    b = Base(started(c))
+    b.execute(WRITE, "CREATE VIRTUAL TABLE f USING fts5(x)", "INSERT INTO f VALUES('word')")
+    sends = {"/db/tx": lambda texts: in_transaction(b, texts), "?write": lambda texts: in_transaction(b, texts, "?write"),
+             "BEGIN IMMEDIATE": lambda texts: in_session(b, ["BEGIN IMMEDIATE", *texts, "COMMIT"])[1:-1]}
+    for name, send in sends.items():
+        for sql in ("SELECT sqlite_version(), count(*) FROM t", "SELECT count(*) > 0 FROM dbstat, t", "SELECT sqlite_version(), x FROM f('word')"):
+            expected, before = results(b, "/db/request", [sql])[0]["values"], b.values("SELECT count(*) FROM t")
+            found = send([sql, WRITE, "ALTER TABLE t ADD COLUMN w", sql])
+            c.check(found[0].get("values") == found[3].get("values") == expected, f"{name}, {sql}: {found}")
+            c.check(all("outside of the transaction" in r.get("error", "") for r in found[1:3]), f"{name}, later writes: {found}")
+            c.check(b.values("SELECT count(*) FROM t") == before, f"{name}: nothing was written")
+            c.check(errors(send([WRITE, sql])) == [False, True] and b.values("SELECT count(*) FROM t") != before, f"{name}, {sql} after a write")
+    found = in_session(b, ["BEGIN", "CREATE TEMP TABLE x AS SELECT sqlite_version()", "INSERT INTO x VALUES(1)", "COMMIT", "SELECT count(*) FROM x", WRITE])
+    c.check(not any(errors(found)) and found[4]["values"] == [[2]], f"in a temporary table: {found}")
+    before, path = b.values("SELECT count(*) FROM t"), b.json("POST", "/session")["path"] + "db/request"
+    for sql in ("CREATE TEMP TABLE x(y)", "CREATE TEMP TRIGGER copy AFTER INSERT ON x BEGIN INSERT INTO t(v) VALUES(new.y); END", "BEGIN",
+                "INSERT INTO x VALUES(sqlite_version())"):
+        results(b, path, [sql])
+    said = results(b, path, ["COMMIT"])[0]
+    results(b, path, ["ROLLBACK"])
+    c.check("outside of the transaction" in said.get("error", "") and b.values("SELECT count(*) FROM t") == before, f"a trigger can't carry it into the database: {said}")
 
 
 def replicas_agree(c: cases.Case) -> None:
     """Only the node that was asked runs these reads. They draw random numbers, fail, and use up a step budget."""
     nodes = c.started(3, [*PATIENT, "-write-step-budget", "100000"])
     b = Base(led(nodes)).fill()
-    reads = ["SELECT sqlite_version(), random()", "SELECT abs(-9223372036854775807 - (file != '')) FROM pragma_database_list",
+    reads = ["SELECT sqlite_version(), random()", FAILING,
              "WITH RECURSIVE n(i) AS (SELECT sqlite_version() UNION ALL SELECT i FROM n) SELECT count(*) FROM n"]
     long_write = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 500) INSERT INTO t(v) SELECT random() + total_changes() + max(i) FROM n"
     texts = [text for read in reads for text in (read, long_write)]
     for node in nodes:
-        found = results(Base(node), "/db/request?transaction", texts)
-        c.check([result.get("code") for result in found] == [None, None, "RESULT_LOST", None, "RESULT_LOST", None], f"in a request: {found}")
-        c.check(["error" in result for result in in_transaction(Base(node), texts, "?write")] == [False, False, True, False, True, False], "in a transaction")
+        for found in (results(Base(node), "/db/request", texts), in_transaction(Base(node), texts, "?write")):
+            c.check(errors(found) == [False, False, True, False, True, False], f"only the reads fail: {found}")
     rows = b.values("SELECT v FROM t")
     c.check(len(rows) == 18, f"all writes are committed: {rows}")
     for node in nodes:
@@ -110,4 +150,4 @@ def data_version(c: cases.Case) -> None:
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([every_place, replicas_agree, data_version], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([every_place, atomic_requests, transactions_without_writes, replicas_agree, data_version], cases.Case, cases.arguments(__doc__).parse_args()))

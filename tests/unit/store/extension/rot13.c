@@ -1,5 +1,6 @@
 /* An extension for the tests: rot13(text), which is deterministic, and dice(),
- * which isn't; virtual tables of module abc, with the rows a, b, c. Compiled with -DBROKEN its start fails. */
+ * which isn't, nor are the aggregate tally() and run(sql); virtual tables of module abc, with the rows a, b, c.
+ * Compiled with -DBROKEN its start fails. */
 #include <sqlite3ext.h>
 #include <string.h>
 #include <stddef.h>
@@ -22,6 +23,25 @@ static void dice(sqlite3_context *context, int argc, sqlite3_value **argv) {
         (void) argc;
         (void) argv;
         sqlite3_result_int(context, 4);
+}
+
+static void run(sqlite3_context *context, int argc, sqlite3_value **argv) {
+        (void) argc;
+        sqlite3_result_int(context, sqlite3_exec(sqlite3_context_db_handle(context),
+                                                 (const char *) sqlite3_value_text(argv[0]), NULL, NULL, NULL));
+}
+
+static void tally_step(sqlite3_context *context, int argc, sqlite3_value **argv) {
+        int *count = sqlite3_aggregate_context(context, sizeof *count);
+        (void) argc;
+        (void) argv;
+        if (count != NULL)
+                ++*count;
+}
+
+static void tally_end(sqlite3_context *context) {
+        const int *count = sqlite3_aggregate_context(context, 0);
+        sqlite3_result_int(context, count != NULL ? *count : 0);
 }
 
 typedef struct abc_cursor { sqlite3_vtab_cursor base; int row; } abc_cursor;
@@ -104,6 +124,10 @@ int sqlite3_extension_init(sqlite3 *db, char **problem, const sqlite3_api_routin
         int rc = sqlite3_create_function(db, "rot13", 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, 0, rot13, 0, 0);
         if (rc == SQLITE_OK)
                 rc = sqlite3_create_function(db, "dice", 0, SQLITE_UTF8, 0, dice, 0, 0);
+        if (rc == SQLITE_OK)
+                rc = sqlite3_create_function(db, "run", 1, SQLITE_UTF8, 0, run, 0, 0);
+        if (rc == SQLITE_OK)
+                rc = sqlite3_create_function(db, "tally", 0, SQLITE_UTF8, 0, 0, tally_step, tally_end);
         if (rc == SQLITE_OK)
                 rc = sqlite3_create_module(db, "abc", &abc, 0);
         if (rc == SQLITE_OK)
