@@ -203,7 +203,7 @@ static bool take_key(exchange *ex) {
                 api_refuse_invalid(ex, API_KEY_TOO_LONG);
         else if (is_queued(ex) && idempotency_refuse_late(ex)) /* once accepted, it must run */
                 return false;
-        else if ((is_queued(ex) ? rq_buf_append_bytes(&ex->op->more, key) : message_put_key(&ex->op->more, &field)) < 0)
+        else if (message_put_key(&ex->op->more, &field) < 0)
                 api_refuse_busy(ex);
         else
                 return true;

@@ -16,7 +16,6 @@
 #include "request/permit.h"
 #include "request/shares.h"
 #include "request/tally.h"
-#include "size_limit.h"
 
 enum { STALE_RIGHTS_MAX = 16 }; /* refusals of one request, after which it is not sent again */
 
@@ -377,15 +376,9 @@ static void wait_for_restart(exchange *ex) {
         wait_for_link(ex, exchange_time_left_us(ex));
 }
 
-static void on_tried(exchange *ex, trial_result result) {
-        if (result == TRIAL_UNDECIDED) {
-                finish_with(ex, FAILED_REFUSED, exchange_time_left_us(ex) == 0 ? FAILED_TIMEOUT : FAILED_OTHER,
-                            "the database is above its size limit, and the check whether this write fits did not "
-                            "finish");
-                return;
-        }
-        if (result == TRIAL_FAILED) {
-                finish_with(ex, FAILED_REFUSED, FAILED_DATABASE_FULL, SIZE_LIMIT_EXCEEDED_TEXT);
+static void on_tried(exchange *ex, const failure *refusal) {
+        if (refusal != NULL) {
+                backend_on_failed(ex, refusal);
                 return;
         }
         ex->op->trip.passed_trial = true;
@@ -393,19 +386,25 @@ static void on_tried(exchange *ex, trial_result result) {
         try_send(ex);
 }
 
-/* Whether the size limit has refused statements for their first words, and they now get a trial. */
-static bool starts_trial(exchange *ex, const failure *f) {
-        if (f->reason != FAILED_DATABASE_FULL || f->outcome != FAILED_REFUSED || !operation_is_write(ex) ||
-            operation_is_own(ex) || ex->op->send != NULL || ex->op->trip.passed_trial || ex->state != EX_SENT)
-                return false;
-        begin_anew(ex);
-        write_locks_look_soon(ex->gw); /* it is no longer in progress */
-        return size_trials_enter(ex, on_tried);
+void backend_start_tried(exchange *ex, operation_done *done) {
+        ex->op->way = WAY_PROPOSE;
+        ex->op->done = done;
+        size_trials_enter(ex, on_tried);
+}
+
+/* Whether consensus has refused statements for their first words. */
+static bool needs_trial(const exchange *ex, const failure *f) {
+        return f->reason == FAILED_DATABASE_FULL && f->outcome == FAILED_REFUSED && operation_is_write(ex) &&
+               !operation_is_own(ex) && !ex->op->trip.passed_trial && ex->state == EX_SENT;
 }
 
 void backend_on_failed(exchange *ex, const failure *f) {
-        if (starts_trial(ex, f))
+        if (needs_trial(ex, f)) {
+                begin_anew(ex);
+                write_locks_look_soon(ex->gw); /* it is no longer in progress */
+                size_trials_enter(ex, on_tried);
                 return;
+        }
         if (can_wait_for_restart(ex, f)) {
                 wait_for_restart(ex);
                 return;

@@ -23,6 +23,8 @@ json_t *backend_parse_results(rq_bytes result);
 /* A write: ex->op->statements, or what ex->op->send sends. ex->op->kind says for whom, and done is told what came of it
  * (failed_how, failed_for). */
 void backend_start_write(exchange *ex, operation_done *done);
+/* The same, but only if ex->op->statements pass a trial first (size_trials.h). */
+void backend_start_tried(exchange *ex, operation_done *done);
 
 /* As backend_start() for a client's request, but done gets the answer. */
 void backend_start_call(exchange *ex, operation_done *done);

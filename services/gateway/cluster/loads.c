@@ -14,6 +14,7 @@
 #include "load/load_table.h"
 #include "load/shell_lines.h"
 #include "messages/message.h"
+#include "messages/statement.h"
 #include "record.h"
 #include "request/answers.h"
 #include "cluster/idempotency.h"
@@ -163,6 +164,12 @@ static void fail(load *l, unsigned status, error_code error, const char *text) {
 static void fail_invalid(load *l, const char *text) { fail(l, 400, ERROR_INVALID_REQUEST, text); }
 static void fail_busy(load *l, const char *text) { fail(l, 503, ERROR_OVERLOADED, text); }
 
+static void fail_full(load *l, const char *problem) {
+        char text[LOAD_LIMIT_PROBLEM_BYTES + 64];
+        (void) snprintf(text, sizeof text, "%.48s: %s", nothing_done(l), problem);
+        fail(l, 507, ERROR_DATABASE_FULL, text);
+}
+
 /* Answers with "results" as the store wrote it, or with none. The rest is written here. */
 static void answer_results(load *l, rq_bytes results) {
         static const char failed[] = "{\"results\":[{\"error\":";
@@ -261,6 +268,12 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
         exchange *ex = exchange_open_internal(l->gw, patience_us);
         if (ex == NULL)
                 return RQ_ENOMEM;
+        const bool needs_trial = !l->aborting && load_limit_needs_trial(&l->limit);
+        if (needs_trial && statement_put(&ex->op->statements, rq_buf_bytes(&l->flying)) < 0) {
+                exchange_free(ex);
+                return RQ_ENOMEM;
+        }
+        ex->op->trip.was_audited = needs_trial; /* by audit_chunk() */
         ex->params.database = l->database;
         if (!l->aborting && l->client != NULL)
                 exchange_permit_as(ex, l->client);
@@ -270,7 +283,7 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
         ex->op->interactive.id = l->client != NULL ? l->client->op->interactive.id : (rq_uuid) {0}; /* its write lock */
         l->sent = ex;
         ex->op->kind = EXCHANGE_OWN;
-        backend_start_write(ex, done);
+        (needs_trial ? backend_start_tried : backend_start_write)(ex, done);
         return RQ_OK;
 }
 
@@ -279,6 +292,10 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
 static void on_failed(load *l, unsigned status, error_code error, const char *text) {
         char words[FAILURE_TEXT_BYTES + 64];
         const bool may_be_there = error == ERROR_OUTCOME_UNKNOWN || error == ERROR_RESULT_LOST;
+        if (error == ERROR_DATABASE_FULL) {
+                fail_full(l, SIZE_LIMIT_EXCEEDED_TEXT);
+                return;
+        }
         if (l->last_sent && (may_be_there || l->number == 0)) {
                 answer_text(l, status, error, text);
                 load_free(l);
@@ -502,7 +519,7 @@ static bool next_is_last(const load *l) {
 
 /* Counts the next chunk against the size limit. False: the load has failed. */
 static bool fits_limit(load *l) {
-        char problem[LOAD_LIMIT_PROBLEM_BYTES], text[LOAD_LIMIT_PROBLEM_BYTES + 64];
+        char problem[LOAD_LIMIT_PROBLEM_BYTES];
         if (kind_of(l) == LOAD_DATABASE) {
                 load_limit_take_file(&l->limit, l->bytes, rq_buf_bytes(&l->data), l->expected);
         } else if (l->table != NULL) {
@@ -513,8 +530,7 @@ static bool fits_limit(load *l) {
         }
         if (!load_limit_refuses(&l->limit, problem))
                 return true;
-        (void) snprintf(text, sizeof text, "%.48s: %s", nothing_done(l), problem);
-        fail(l, 507, ERROR_DATABASE_FULL, text);
+        fail_full(l, problem);
         return false;
 }
 

@@ -77,7 +77,7 @@ struct operation {
         uint64_t key_deadline_us; /* cluster time after which it writes nothing under that key; 0: it has no key */
         uint16_t attempt;       /* X-Rq-Attempt; 0: none */
         bool has_deadline;      /* key_deadline_us is the client's X-Rq-Deadline, not derived from the arrival */
-        bool is_above_limit;    /* its database exceeds size_limit */
+        bool is_above_limit;    /* its database exceeds size_limit. Of a queued write: and it still needs a trial */
         message_interactive interactive;   /* a step of a transaction that the store keeps open */
         sql_begin_mode begin_mode;         /* of its first step */
         bool writes;            /* that step or its transaction is meant to write (writers.h) */

@@ -14,6 +14,7 @@
 #include "cluster/backend_messages.h"
 #include "cluster/catalog_requests.h"
 #include "cluster/leader_wait.h"
+#include "cluster/size_trials.h"
 #include "json/json_seconds.h"
 #include "json/json_writer.h"
 #include "messages/message.h"
@@ -100,13 +101,18 @@ static void state_done(queue_state *q) {
         free(q);
 }
 
+static bool has_trial(const queue_state *q) {
+        const exchange *ex = exchange_find(&q->gw->exchanges, q->tried_id);
+        return ex != NULL && ex->op->trial != NULL;
+}
+
 static void sweep(void *arg) {
         gateway *gw = arg;
         for (queue_state *q = next_queue(gw, NULL), *next; q != NULL; q = next) {
                 next = next_queue(gw, q);
                 if (!rq_list_empty(&q->parked))
                         run(q); /* other databases may have freed memory */
-                else if (q->database != DEFAULT_DATABASE && write_queue_empty(&q->writes))
+                else if (q->database != DEFAULT_DATABASE && write_queue_empty(&q->writes) && !has_trial(q))
                         state_done(q);
         }
         if (gw->queues->named.count > 0)
@@ -217,6 +223,8 @@ static void answer_late(exchange *ex) {
 static void on_parked_deadline(exchange *ex) {
         if (!ex->params.noleader && !leader_is_known(ex->gw))
                 answer_no_leader(ex);
+        else if (ex->op->is_above_limit)
+                api_refuse_for_now(ex, ERROR_TIMEOUT, "nothing was done, try again: " TRIAL_UNFINISHED_TEXT);
         else
                 answer_no_room(ex);
 }
@@ -561,11 +569,45 @@ static void send_batch(queue_state *q) {
 
 /* --- into the queue ----------------------------------------------------------- */
 
+static void park(queue_state *q, exchange *ex, uint64_t until_us) {
+        gateway *gw = ex->gw;
+        const uint64_t now_us = rq_clock_mono_us();
+        if (until_us > ex->deadline_us)
+                until_us = ex->deadline_us;
+        gw->metrics.queue.parked++;
+        if (ex->op->trip.passed_trial)
+                rq_list_append(q->parked.next, &ex->waiting); /* first, before the next trial */
+        else
+                rq_list_append(&q->parked, &ex->waiting);
+        exchange_hold(ex, &parked, until_us > now_us ? until_us - now_us : 0);
+}
+
+static void on_tried(exchange *ex, const failure *refusal) {
+        queue_state *q = find(ex->gw, ex->params.database);
+        size_trials_leave(ex);
+        ex->op->is_above_limit = false;
+        ex->op->trip.passed_trial = refusal == NULL;
+        if (refusal == NULL) {
+                park(q, ex, ex->deadline_us);
+        } else {
+                ex->op->way = WAY_PROPOSE; /* for the words of a write */
+                backend_on_failed(ex, refusal);
+        }
+        run(q);
+}
+
 static rq_err admit(queue_state *q, exchange *ex) {
         gateway *gw = ex->gw;
+        const rq_bytes key = http_conn_request(ex->conn)->idempotency_key;
+        RQ_CLEANUP(rq_buf_done) rq_buf own_key = {0};
         queued_write *w;
+        if (ex->op->is_above_limit) {
+                q->tried_id = ex->id;
+                size_trials_enter(ex, on_tried);
+                return RQ_OK;
+        }
         /* In the queue it would hold up all behind it until the last member is upgraded. */
-        if (ex->op->more.size > 0 && (!gw->node.known || gw->node.feature_level < KEYS_LEVEL)) {
+        if (key.size > 0 && (!gw->node.known || gw->node.feature_level < KEYS_LEVEL)) {
                 api_refuse_for_now(ex, ERROR_UPGRADE_PENDING,
                                    "all members must run version 0.2 before a queued write can have an "
                                    "Idempotency-Key, nothing was done");
@@ -576,12 +618,15 @@ static rq_err admit(queue_state *q, exchange *ex) {
                 api_refuse_failed(ex, &refusal);
                 return RQ_OK;
         }
-        bool transaction = ex->params.transaction || gw->config->queue_tx;
-        rq_err r = write_queue_add(&q->writes, &ex->op->statements, ex->op->statement_count, transaction,
-                                   rq_clock_mono_us(), &w);
+        rq_err r = rq_buf_append_bytes(&own_key, key);
+        if (r >= 0)
+                r = write_queue_add(&q->writes, &ex->op->statements, ex->op->statement_count, ex->params.transaction,
+                                    rq_clock_mono_us(), &w);
         if (r < 0)
                 return r;
-        w->key = RQ_TAKE(ex->op->more, (rq_buf) {0});
+        if (ex->op->trip.passed_trial) /* the next trial waits for it */
+                write_queue_flush(&q->writes);
+        w->key = RQ_TAKE(own_key, (rq_buf) {0});
         w->keep_s = w->key.size > 0 ? params_key_seconds(&ex->params) : 0;
         w->use = w->key.size > 0 ? ex->op->key_use : (key_use) { .user = backend_file_user(ex) };
         w->is_unchecked = ex->is_unchecked && access_refresh_doubts_off(gw);
@@ -608,17 +653,10 @@ static rq_err admit(queue_state *q, exchange *ex) {
         return RQ_OK;
 }
 
-static void park(queue_state *q, exchange *ex, uint64_t until_us) {
-        gateway *gw = ex->gw;
-        const uint64_t now_us = rq_clock_mono_us();
-        if (until_us > ex->deadline_us)
-                until_us = ex->deadline_us;
-        gw->metrics.queue.parked++;
-        rq_list_append(&q->parked, &ex->waiting);
-        exchange_hold(ex, &parked, until_us > now_us ? until_us - now_us : 0);
-}
-
+/* A trial must see all earlier writes of the queue. */
 static bool has_room_for(const queue_state *q, const exchange *ex) {
+        if (ex->op->is_above_limit)
+                return write_queue_empty(&q->writes) && !has_trial(q);
         return ex->op->statement_count == 0 ||
                (write_queue_has_room(&q->writes, ex->op->statements.size) && share_has_room(ex));
 }
@@ -683,10 +721,8 @@ void queue_accept(exchange *ex) {
                 api_refuse_failed(ex, &refusal);
                 return;
         }
-        if (ex->op->is_above_limit && may_grow(rq_buf_bytes(&ex->op->statements))) {
-                api_refuse(ex, 507, ERROR_DATABASE_FULL, "nothing was done: " SIZE_LIMIT_EXCEEDED_TEXT);
-                return;
-        }
+        ex->op->is_above_limit = ex->op->is_above_limit && may_grow(rq_buf_bytes(&ex->op->statements));
+        ex->params.transaction |= gw->config->queue_tx;
         queue_state *q = find_or_add(gw, ex->params.database);
         gw->metrics.http.queued_executions++;
         gw->metrics.http.queued_executions_wait += ex->params.wait;

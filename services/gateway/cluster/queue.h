@@ -21,6 +21,7 @@ typedef struct queue_state {
         bool is_dropped;              /* its writes are kept until the database is restored or purged */
         exchange *batch;              /* the batch on its way; NULL: there is none */
         rq_list parked;               /* exchanges that wait for room, or for a leader */
+        uint64_t tried_id;            /* the last exchange that got a trial (size_trials.h) */
         uint64_t not_before_us;       /* the last batch was refused: nothing is sent sooner */
         uint64_t checked_index, checked_generation; /* of the access catalog, when the writes were last checked */
 } queue_state;
@@ -40,7 +41,7 @@ queue_sum queue_total(const gateway *gw); /* of all databases */
 rq_err queue_init(gateway *gw);
 void queue_done(gateway *gw);           /* writes that are still in it are lost, and the journal says so */
 
-/* To be called when the request's statements are complete. ex->op->more: its key, as it came; empty: none. */
+/* To be called when the request's statements are complete. */
 void queue_accept(exchange *ex);
 
 /* Waits before leadership is handed over. go_on is called when the writes that are queued now are

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "cluster/backend.h"
 #include "cluster/backend_messages.h"
+#include "size_limit.h"
 
 /* The writes of one database, in the order of their arrival. Only the first one is active. */
 typedef struct trial_queue {
@@ -17,7 +18,7 @@ typedef struct size_trial {
         exchange *write;
         exchange *step; /* at the store; NULL: not yet, or no longer */
         bool has_started;
-        void (*done)(exchange *ex, trial_result result);
+        trial_done *done;
 } size_trial;
 
 typedef struct size_trials {
@@ -25,12 +26,13 @@ typedef struct size_trials {
         rq_task advance;
 } size_trials;
 
-static void conclude(exchange *write, trial_result result) {
+static void refuse(exchange *write, trial_done *done, failure_reason reason) {
+        const char *text = reason == FAILED_DATABASE_FULL ? SIZE_LIMIT_EXCEEDED_TEXT : TRIAL_UNFINISHED_TEXT;
         exchange_end_wait(write);
-        write->op->trial->done(write, result);
+        done(write, &(failure) { .outcome = FAILED_REFUSED, .reason = reason, .text = rq_bytes_text(text) });
 }
 
-static void on_deadline(exchange *write) { conclude(write, TRIAL_UNDECIDED); }
+static void on_deadline(exchange *write) { refuse(write, write->op->trial->done, FAILED_TIMEOUT); }
 static const exchange_wait for_trial = { .on_deadline = on_deadline };
 
 static void on_step_done(exchange *step, unsigned status, rq_bytes answer) {
@@ -40,7 +42,14 @@ static void on_step_done(exchange *step, unsigned status, rq_bytes answer) {
         (void) answer;
         t->step = NULL;
         exchange_free(step);
-        conclude(t->write, has_passed ? TRIAL_PASSED : status != 200 && is_transient ? TRIAL_UNDECIDED : TRIAL_FAILED);
+        if (has_passed) {
+                exchange_end_wait(t->write);
+                t->done(t->write, NULL);
+        } else if (status == 200 || !is_transient) {
+                refuse(t->write, t->done, FAILED_DATABASE_FULL);
+        } else {
+                refuse(t->write, t->done, exchange_time_left_us(t->write) == 0 ? FAILED_TIMEOUT : FAILED_OTHER);
+        }
 }
 
 static void start(size_trial *t) {
@@ -48,11 +57,12 @@ static void start(size_trial *t) {
         t->has_started = true;
         t->step = step;
         if (step == NULL || backend_put_entry(write, &step->op->more) < 0) {
-                conclude(write, TRIAL_UNDECIDED);
+                refuse(write, t->done, FAILED_OTHER);
                 return;
         }
         *(size_trial **) exchange_own(step) = t;
         step->params.database = write->params.database;
+        step->params.transaction = write->op->send != NULL; /* a load may run on where its trial has failed */
         step->op->kind = EXCHANGE_OWN;
         /* A node that lags would miss freed pages, and the idempotency record of a write that is being retried. */
         operation_read_committed(step->op, READ_LINEARIZABLE);
@@ -90,18 +100,19 @@ static trial_queue *queue_of(size_trials *all, uint64_t database) {
         return q;
 }
 
-bool size_trials_enter(exchange *ex, void (*done)(exchange *ex, trial_result result)) {
+void size_trials_enter(exchange *ex, trial_done *done) {
         size_trials *all = ex->gw->trials;
         trial_queue *q = queue_of(all, ex->params.database);
         size_trial *t = q != NULL ? malloc(sizeof *t) : NULL;
         rq_task_post(&all->advance);
-        if (t == NULL)
-                return false;
+        if (t == NULL) {
+                refuse(ex, done, FAILED_OVERLOADED);
+                return;
+        }
         *t = (size_trial) { .write = ex, .done = done };
         rq_list_append(&q->trials, &t->node);
         ex->op->trial = t;
         exchange_hold(ex, &for_trial, exchange_time_left_us(ex));
-        return true;
 }
 
 void size_trials_remove(exchange *ex) {

@@ -10,14 +10,14 @@
 rq_err size_trials_init(gateway *gw);
 void size_trials_done(gateway *gw);
 
-typedef enum trial_result {
-        TRIAL_PASSED,
-        TRIAL_FAILED,
-        TRIAL_UNDECIDED, /* the write's deadline has passed, or the store or the leader is unavailable */
-} trial_result;
+#define TRIAL_UNFINISHED_TEXT                                                                                          \
+        "the database is above its size limit, and the check whether this write fits did not finish"
 
-/* Holds the write until its trial has ended, and then calls done. False: out of memory. */
-bool size_trials_enter(exchange *ex, void (*done)(exchange *ex, trial_result result));
+/* refusal: NULL if the write has passed. */
+typedef void trial_done(exchange *ex, const failure *refusal);
+
+/* Holds the write until the trial of its statements has ended, and then calls done. Without memory, that is at once. */
+void size_trials_enter(exchange *ex, trial_done *done);
 
 void size_trials_remove(exchange *ex);
 

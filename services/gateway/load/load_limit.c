@@ -31,6 +31,7 @@ rq_err load_limit_take_sql(load_limit *l, rq_bytes chunk, bool is_last) {
         const rq_err r = rq_buf_append_bytes(&l->unread, chunk);
         if (r < 0)
                 return r;
+        l->is_one_text = ++l->chunk_count == 1 && is_last;
         rq_buf_consume(&l->unread, sql_growth_read(&l->sql, rq_buf_bytes(&l->unread), is_last));
         l->needed_bytes = l->sql.bytes;
         l->adds_data = l->sql.may_grow;
@@ -42,8 +43,10 @@ void load_limit_set_growth(load_limit *l, uint64_t bytes) {
         l->adds_data = bytes > 0;
 }
 
+bool load_limit_needs_trial(const load_limit *l) { return l->is_exceeded && l->adds_data && l->is_one_text; }
+
 bool load_limit_refuses(const load_limit *l, char ret_problem[static LOAD_LIMIT_PROBLEM_BYTES]) {
-        if (l->is_exceeded && l->adds_data)
+        if (l->is_exceeded && l->adds_data && (!l->is_one_text || l->needed_bytes > l->limit_bytes))
                 (void) snprintf(ret_problem, LOAD_LIMIT_PROBLEM_BYTES, SIZE_LIMIT_EXCEEDED_TEXT);
         else if (l->needed_bytes > l->limit_bytes)
                 (void) snprintf(ret_problem, LOAD_LIMIT_PROBLEM_BYTES,

@@ -14,6 +14,8 @@ typedef struct load_limit {
         uint64_t needed_bytes; /* by the load alone, as far as it is known */
         bool adds_data;        /* to the present content */
         uint64_t free_bytes;   /* in the free pages of a database file */
+        uint32_t chunk_count;  /* of SQL */
+        bool is_one_text;      /* it is SQL, in a single chunk */
         sql_growth sql;
         rq_buf unread;
 } load_limit;
@@ -29,5 +31,7 @@ rq_err load_limit_take_sql(load_limit *l, rq_bytes chunk, bool is_last);
 void load_limit_set_growth(load_limit *l, uint64_t bytes); /* of all rows so far */
 
 bool load_limit_refuses(const load_limit *l, char ret_problem[static LOAD_LIMIT_PROBLEM_BYTES]);
+/* If it doesn't: whether the chunk must pass a trial (cluster/size_trials.h). */
+bool load_limit_needs_trial(const load_limit *l);
 
 #endif

@@ -694,7 +694,7 @@ entry_trial entry_try(entry_context *c, const record_header *header, uint64_t ti
         const bool is_whole = take_session(c, entry, &r, &notes) && run_entry(&r, header, NULL) == NULL && !r.failed;
         statements_set_rights(c->statements, (rq_bytes) {0});
         rq_arena_reset(c->arena);
-        return (entry_trial) { .fits = request_run_has_fit(&r), .changes_rows = r.changes_rows || !is_whole,
+        return (entry_trial) { .fits = request_run_has_fit(&r), .has_failed = !is_whole, .changes_rows = r.changes_rows,
                                .changes_schema = r.schema_changed };
 }
 

@@ -53,7 +53,8 @@ rq_err entry_keep(entry_context *c, bool alone, const kept_record *kept);
 
 typedef struct entry_trial {
         bool fits;           /* it has needed no further page */
-        bool changes_rows;   /* it has an INSERT, UPDATE or DELETE, or may have one that wasn't reached */
+        bool has_failed;     /* a statement has, so later ones may not have been reached */
+        bool changes_rows;   /* it has an INSERT, UPDATE or DELETE */
         bool changes_schema; /* or has tried to */
 } entry_trial;
 

@@ -541,10 +541,12 @@ size_verdict open_transaction_trial(open_transaction *t, const Rq__Request *quer
                                   rq_bytes_of(query->trial_entry.data, query->trial_entry.len));
         t->stop = NULL;
         t->schema_changed |= trial.changes_schema;
-        const bool is_void = !trial.changes_rows && connection_get_number(c->db, "PRAGMA schema_version") == schema;
+        const bool fits = trial.fits && !(trial.has_failed && query->transaction),
+                   is_void = !trial.has_failed && !trial.changes_rows &&
+                             connection_get_number(c->db, "PRAGMA schema_version") == schema;
         t->suspect |= !entry_forbid_growth(c, false) || view_failure(t->view) < 0;
         open_transaction_roll_back(t);
-        return (size_verdict) { .fits = trial.fits && !t->suspect && !atomic_load(stop), .is_void = is_void,
+        return (size_verdict) { .fits = fits && !t->suspect && !atomic_load(stop), .is_void = is_void,
                                 .file_bytes = pages * page_bytes };
 }
 

@@ -8,6 +8,7 @@ import gzip
 import json
 import os
 import signal
+import socket
 import sys
 import time
 
@@ -21,6 +22,7 @@ from rqnode import Node
 
 LIMIT, FULL, VALUE = 200_000, (507, "DATABASE_FULL"), "v" * 10_000
 WRITE, GROW = BLOBS % 1, BLOBS % 100  # the second needs more pages than are free
+ENDLESS = "UPDATE who SET name = (WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n)"
 
 
 def loads(b, rows):
@@ -45,7 +47,8 @@ def write(b, sql):
 
 
 def wait_until_full(b, is_full=True):
-    wait_for("the limit", 60, lambda: (refusal(b.ask("POST", "/db/execute?queue", ["UPDATE t SET v = 1 WHERE 0"])) == FULL) == is_full)
+    """Rows for a table are judged by the size alone. This one violates the key, so it is never stored."""
+    wait_for("the limit", 60, lambda: (refusal(b.ask("POST", "/db/load?table=t", "id,v\n-1,a\n-1,b\n")) == FULL) == is_full)
 
 
 def loads_count_the_bytes_in_use(c):
@@ -141,12 +144,15 @@ def writers(b: Base) -> dict:
             "request": lambda texts: b.ask("POST", "/db/request?transaction", texts, Idempotency_Key=os.urandom(8).hex()),
             "BEGIN": lambda texts: b.ask("POST", "/db/request", ["BEGIN IMMEDIATE", *texts, "COMMIT"]),
             "stream": lambda texts: b.pipeline(*texts, close=True), "branch": lambda texts: b.ask("POST", "/db/execute?branch=" + branch, texts),
-            "stream transaction": lambda texts: b.pipeline("BEGIN IMMEDIATE", *texts, "COMMIT", close=True)}
+            "stream transaction": lambda texts: b.pipeline("BEGIN IMMEDIATE", *texts, "COMMIT", close=True),
+            "queued": lambda texts: b.ask("POST", "/db/execute?queue&wait", texts),
+            "queued with a key": lambda texts: b.ask("POST", "/db/execute?queue&wait", texts, Idempotency_Key=os.urandom(8).hex()),
+            "load": lambda texts: b.ask("POST", "/db/load", "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n" + ";\n".join(texts) + ";\nCOMMIT;\n")}
 
 
 def writes_that_fit_are_accepted(c: cases.Case) -> None:
     b = made(started(c), "shop", size_limit=LIMIT)
-    b.execute("CREATE TABLE n(k PRIMARY KEY, v)", "INSERT INTO n VALUES(1, 0)", BLOBS % 60, "DELETE FROM t WHERE id > 40")
+    b.execute("CREATE TABLE n(k PRIMARY KEY, v)", "INSERT INTO n VALUES(1, 0)", BLOBS % 70, "DELETE FROM t WHERE id > 40")
     wait_until_full(b)
     harmless = ["CREATE TABLE IF NOT EXISTS n(k)", "INSERT OR IGNORE INTO n VALUES(1, 0)", "UPDATE n SET v = v + 1", WRITE]
     sends = writers(b)
@@ -158,6 +164,25 @@ def writes_that_fit_are_accepted(c: cases.Case) -> None:
     c.check(b.values("SELECT v FROM n") == [len(sends) - 1] and count(b) == 39 + len(sends), "each accepted write ran once, and no other")
     response = sends["branch"](["UPDATE n SET v = v RETURNING v"])
     c.check(b"[[1]]" in response.body, f"likewise on the branch: {response.body}")
+
+
+def queued_writes_and_loads_cannot_grow_a_database(c: cases.Case) -> None:
+    b = made(started(c), "shop", size_limit=LIMIT)
+    b.execute(BLOBS % 60, "DELETE FROM t WHERE id > 40")
+    wait_until_full(b)
+    pages, before = b.values("PRAGMA page_count"), count(b)
+    first = b.ask("POST", "/db/execute?queue&wait", [WRITE], Idempotency_Key="first")
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        seen = list(pool.map(lambda _: b.ask("POST", "/db/execute?queue", [WRITE]).status, range(100)))
+    again = b.ask("POST", "/db/execute?queue&wait", [WRITE], Idempotency_Key="first")
+    c.check(first.status == again.status == 200, f"a retry is recognized, though it no longer fits: {again.body}")
+    c.check(set(seen) == {200, 507} and b.values("PRAGMA page_count") == pages, f"queued writes fill the free pages: {set(seen)}")
+    c.check(count(b) == before + 1 + seen.count(200), "each acknowledged write ran once")
+    for name, text in {"a statement that only a load can run": 'DELETE FROM t WHERE v = "text";\n' + GROW,
+                       "two chunks": "CREATE TABLE IF NOT EXISTS t(x);\n" * 40_000 + GROW}.items():
+        response = b.ask("POST", "/db/load", text)
+        c.check(refusal(response) == FULL and response.body.startswith(b"nothing was loaded: the database is larger"), f"{name}: {response.body}")
+    c.check(b.values("PRAGMA page_count") == pages, "no load has run")
 
 
 def writes_that_fit_cannot_grow_a_database(c: cases.Case) -> None:
@@ -189,17 +214,33 @@ def an_unfinished_trial_can_be_retried(c: cases.Case) -> None:
     b = made(started(c), "shop", size_limit=LIMIT)
     first = b.ask("POST", "/db/execute", [BLOBS % 60], Idempotency_Key="first")
     wait_until_full(b)
-    endless = "UPDATE who SET name = (WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n)"
-    response = b.ask("POST", "/db/execute?timeout=100ms", [endless])
-    c.check(response.status == 503, f"a timeout is no verdict: {response.status} {response.body}")
+    for params in ("", "&queue"):
+        response = b.ask("POST", "/db/execute?timeout=100ms" + params, [ENDLESS])
+        c.check(response.status == 503 and b"did not finish" in response.body, f"a timeout is no verdict: {response.status} {response.body}")
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        pending = pool.submit(b.ask, "POST", "/db/execute?timeout=1s", [endless])
+        pending = pool.submit(b.ask, "POST", "/db/execute?timeout=1s", [ENDLESS])
         time.sleep(0.2)  # the trial should have begun, but needn't
         signal_all(processes(b.node, "rq-store"), signal.SIGKILL)
         c.check(pending.result().status in (503, 504), f"nor is a restart of the store: {pending.result().body}")
     b.node.wait_ready()
     again = b.ask("POST", "/db/execute", [BLOBS % 60], Idempotency_Key="first")
     c.check(again.status == 200 and document(again)["results"] == document(first)["results"], f"a retry gets its result: {again.body}")
+
+
+def trials_leave_room_for_neighbors(c: cases.Case) -> None:
+    node = started(c, "-write-step-budget", "1000000000000")
+    b, neighbor = made(node, "shop", size_limit=LIMIT), made(node, "blog", size_limit=LIMIT)
+    for full in (b, neighbor):
+        full.execute(BLOBS % 60)
+        wait_until_full(full)
+    with contextlib.ExitStack() as stack:
+        for path in ("/db/execute?timeout=1h", "/db/execute?timeout=1h&queue") * 16:
+            body = json.dumps([ENDLESS]).encode()
+            stack.enter_context(socket.create_connection(("127.0.0.1", node.http_port))).sendall(
+                b"POST /databases/shop%s HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s" % (path.encode(), len(body), body))
+        wait_for("all are held", 60, lambda: Base(node).ask("GET", "/requests").body.count(b"RECURSIVE") == 32)
+        c.check(neighbor.ask("POST", "/db/execute", ["UPDATE who SET name = name"]).status == 200, "the neighbor's trial runs")
+        c.check(count(neighbor) == count(b), "and so do reads of both")
 
 
 def unnamed_bytes(node: Node) -> int:
@@ -238,7 +279,8 @@ def branches_are_bounded(c: cases.Case) -> None:
     c.check(b.ask("POST", tx + "/commit").status == 200 and count(b) == 1000, "a transaction may exceed the limit, as a write may")
 
 
-TESTS = [an_unfinished_trial_can_be_retried, writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, trials_respect_the_write_lock,
+TESTS = [an_unfinished_trial_can_be_retried, writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, queued_writes_and_loads_cannot_grow_a_database,
+         trials_respect_the_write_lock, trials_leave_room_for_neighbors,
          branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
 if __name__ == "__main__":
