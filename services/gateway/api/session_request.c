@@ -14,6 +14,7 @@
 #include "messages/statement.h"
 #include "request/answers.h"
 #include "request/conversion.h"
+#include "request/reasons.h"
 #include "session/named.h"
 #include "state/gateway.h"
 
@@ -223,6 +224,7 @@ static void send_document(void *arg, rq_err e) {
         char token[OPERATION_TOKEN_BYTES];
         const http_head head = { .status = 200, .error = r->code, .content_type = API_JSON, .served_by = true,
                                  .fields = operation_token(ex, ex->op->done_index, token) };
+        reason_add(ex->conn, r->work.reason);
         if (e < 0)
                 api_refuse(ex, 500, ERROR_OUTCOME_UNKNOWN, "out of memory: what the request did is not known");
         else

@@ -17,6 +17,7 @@
 #include "cluster/database_names.h"
 #include "database_mark.h"
 #include "request/endpoint.h"
+#include "request/reasons.h"
 #include "request/tally.h"
 #include "request/warnings.h"
 #include "routing_hint.h"
@@ -134,6 +135,7 @@ static void respond(session_work *work) {
         char token[OPERATION_TOKEN_BYTES];
         http_head head = step->head;
         head.fields = operation_token(work->client, work->client->op->done_index, token);
+        reason_add(work->client->conn, work->reason);
         api_respond_take(work->client, &head, &step->response);
 }
 

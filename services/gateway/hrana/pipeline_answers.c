@@ -9,6 +9,7 @@
 #include "hrana/results.h"
 #include "hrana/sequel.h"
 #include "request/endpoint.h"
+#include "request/reasons.h"
 
 void hrana_refuse(exchange *ex, unsigned status, const char *text, const char *code, error_code exact) {
         RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
@@ -124,6 +125,7 @@ static void answer(void *arg, rq_err r) {
                              "OUTCOME_UNKNOWN", ERROR_OUTCOME_UNKNOWN);
                 return;
         }
+        reason_add(ex->conn, p->run.work.reason);
         api_respond_take(ex, &head, &p->results);
 }
 
@@ -192,6 +194,7 @@ static void answer_single(exchange *ex) {
         const http_head head = { .status = run->refusal != 0 ? run->refusal : 400, .error = run->error,
                                  .content_type = hrana_content_type(HRANA_JSON),
                                  .retry_after_s = run->refusal == 503 ? 1 : 0 };
+        reason_add(ex->conn, run->work.reason);
         api_respond(ex, &head, rq_buf_bytes(&error), (rq_bytes) {0});
 }
 

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "clash.h"
 #include "messages/statement.h"
+#include "request/reasons.h"
 #include "request/tally.h"
 #include "routing_hint.h"
 #include "result_outline.h"
@@ -104,6 +105,8 @@ static void respond(session_work *w, session_action action, const call_result *d
                 return;
         } else if (action == DO_REPORT) {
                 result.document = result_without_session(done->document, &done->fields);
+                if (done->fields.error != ERROR_NONE && w->reason == NULL)
+                        w->reason = reason_of_result(done->fields.error, done->document, rq_buf_bytes(&w->statements));
         }
         if (result.refusal != NULL || (action == DO_REPORT && done->fields.error != ERROR_NONE))
                 tally_failure(w->client);

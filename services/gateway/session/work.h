@@ -60,6 +60,7 @@ struct session_work {
         /* The protocol may read these. */
         rq_buf statements;
         uint32_t settings;       /* number of PRAGMAs that were put before them, whose results come first */
+        const char *reason;      /* for reason_add(): the first hint for a failed statement; NULL: none */
         session_sequel sequel;
         call_kind kind;          /* of the current call */
         uint32_t part;           /* of a text that is cut, from 0 */

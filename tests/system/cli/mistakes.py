@@ -19,7 +19,12 @@ from rqproxy import Proxy
 RAFT = "(-http-addr, default 4001), not the Raft port"
 NO_TABLE = '{"results":[{"error":"no such table: orders","code":"SQLITE_ERROR"}]}'
 
-# Who, the request, its statement; the status, the whole body (None: any), words of X-Rq-Reason (None: no header).
+
+def pipeline(*statements):
+    return {"requests": [*({"type": "execute", "stmt": {"sql": sql}} for sql in statements), {"type": "close"}]}
+
+
+# Who, the request, its statement or JSON body; the status, the whole body (None: any), words of X-Rq-Reason (None: no header).
 REQUESTS = [
     ("admin", "POST /db/query", "SELECT * FROM orders", 200, NO_TABLE, "went to the default database"),
     ("admin", "POST /db/execute", "INSERT INTO orders VALUES(1)", 200, NO_TABLE, "went to the default database"),
@@ -44,7 +49,7 @@ REQUESTS = [
     ("owner", "GET /databases/shop/db/query?level=strict", None, 400, None, "linearizable"),
     ("owner", "GET /databases/shop/db/query?timeout=5", None, 400, None, "5s"),
     ("owner", "POST /databases/shop/db/query", "SELECT ?", 200, None, "values after the statement"),
-    ("owner", "POST /databases/shop/db/query", "", 400, None, "at least one statement"),
+    ("owner", "POST /databases/shop/db/query", [], 400, None, "at least one statement"),
     ("owner", "POST /databases/shop/db/execute", "INSERT INTO orders VALUES(sqlite_version())", 200, None, "pass the value as a parameter"),
     ("owner", "GET /query", None, 404, "", "/db/query"),
     ("owner", "POST /databases/shop/query", "SELECT 1", 404, "no such path below a database's base URL. SQL goes to /db/query, /db/execute or "
@@ -58,6 +63,13 @@ REQUESTS = [
     ("owner", "POST /databases/shop/db/query", "SHOW TABLES", 200, None, "sqlite_schema"),
     ("owner", "POST /databases/shop/db/query", "SELECT now()", 200, None, "datetime('now')"),
     ("owner", "POST /databases/shop/db/query", "SELEC 1", 200, None, None),
+    ("owner", "POST /databases/shop/db/tx", "TRUNCATE orders", 200, None, "DELETE FROM"),
+    ("owner", "POST /databases/shop/db/request?session=&pretty", ["BEGIN", "SHOW TABLES", "ROLLBACK"], 200, None, "sqlite_schema"),
+    ("owner", "POST /databases/shop/v1/execute", {"stmt": {"sql": "SHOW TABLES"}}, 400, None, "sqlite_schema"),
+    ("owner", "POST /databases/shop/v2/pipeline", pipeline("SELECT 1", "SELECT now()", "SHOW TABLES"), 200, None, "datetime('now')"),
+    ("owner", "POST /databases/shop/v2/pipeline", pipeline("BEGIN", "TRUNCATE orders"), 200, None, "DELETE FROM"),
+    ("reader", "POST /databases/shop/v2/pipeline", pipeline("DELETE FROM orders"), 200, None, "grant ROLE PRIVILEGE"),
+    ("owner", "POST /databases/shop/v2/pipeline", pipeline("SELEC 1"), 200, None, None),
 ]
 
 # Who, the program and its arguments; words of stderr. A word after ! must be absent.
@@ -130,7 +142,7 @@ def over_http(c, node, tokens):
         # The harness's client would add a base URL.
         client = (http.client.HTTPSConnection(front.node_host, front.node_port, timeout=60, context=front.node_tls) if "/metrics" in request
                   else http.client.HTTPConnection(front.host, front.port, timeout=60))
-        client.request(*request.split(), None if sql is None else json.dumps([sql] if sql else []), headers)
+        client.request(*request.split(), None if sql is None else json.dumps([sql] if isinstance(sql, str) else sql), headers)
         response = client.getresponse()
         text, said = response.read().decode(), response.getheader("X-Rq-Reason")
         client.close()

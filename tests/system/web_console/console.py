@@ -129,6 +129,22 @@ def sql(c):
     c.check(not [m for m in b.complaints() if "favicon" not in m], "the browser complains")
 
 
+def hints(c):
+    node = c.node("n1")
+    node.wait_ready()
+    console = console_of(c, node, page="sql")
+    b = console.browser
+    for statement, hint in (("SHOW TABLES;", "Hint: use SELECT name FROM sqlite_schema WHERE type = 'table'"), ("SELEC 1;", None), ("BEGIN;", None),
+                            ("TRUNCATE t;", "Hint: SQLite has no TRUNCATE: use DELETE FROM TABLE"), ("ROLLBACK;", None)):
+        console.run(statement)
+        c.check([e.text for e in b.all(".message .remedy")] == ([hint] if hint else []), "%s: %s" % (statement, b.text(".result")))
+    for status, body in ((200, '{"results":[\n{"error":"wrong"}\n]}'), (403, "wrong")):
+        b.driver.execute_script("const [body, status, hint] = arguments; window.realFetch ??= fetch; window.fetch = (url, options) => url.includes('session=') ? "
+                                "Promise.resolve(new Response(body, {status, headers: {'X-Rq-Reason': hint}})) : realFetch(url, options)", body, status, MARKUP)
+        console.run("SELECT %d;" % status)
+        c.check("Hint: " + MARKUP in b.text(".result .message"), "with status %d, a hint is shown as text: %s" % (status, b.text(".result")))
+
+
 def loads_again(text):
     db = sqlite3.connect(":memory:")
     db.execute('CREATE TABLE "%s"(id INTEGER PRIMARY KEY, "%s" TEXT, data BLOB, amount REAL)' % (MARKUP.replace('"', '""'), VALUE))
@@ -484,7 +500,7 @@ def lacks(test):
 
 if __name__ == "__main__":
     args = arguments(__doc__).parse_args()
-    sys.exit(main([sql, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
+    sys.exit(main([sql, hints, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
                    the_past_of_a_table, changed_rows_of_a_whole_table, undo_of_a_request, tables_made_for_a_load, lost_answers, exact_values, the_right_cell,
                    named_databases, unenforced_foreign_keys, files_are_read_alike, data_in_and_out, activity, cluster, with_a_witness, without_a_mouse, who_may_only_read,
                    access_management, restricted_users, database_owner, *([new_owner] if guide_form.is_on() else []), single_privileges, activity_through_rq_proxy,

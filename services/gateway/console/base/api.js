@@ -32,6 +32,12 @@ function meaning(status) {
   return `The node responded with status ${status}.`;
 }
 
+/** The remedy that the node suggests for an error (docs/errors.md); "": none. @param {Response} response */
+export const hintOf = (response) => response.headers.get("X-Rq-Reason") ?? "";
+
+/** @param {string} message @param {string} hint */
+export const withHint = (message, hint) => (message.includes(hint) ? message : `${message.replace(/\.$/, "")}. Hint: ${hint}`);
+
 /**
  * The Content-Type of uploads. Other sites cannot send it without a CORS preflight, so the node accepts it even if a proxy has
  * changed Host, which then no longer matches Origin. The node recognizes the format of a file by its content.
@@ -53,7 +59,8 @@ export async function request(path, options = {}) {
   }
   if (answer.ok) return answer;
   const text = (await answer.text()).trim();
-  throw new ApiError(/^($|[{<])/.test(text) ? meaning(answer.status) : withDatabase(text), answer.status, answer.headers.get("X-Rq-Error") ?? "");
+  const message = /^($|[{<])/.test(text) ? meaning(answer.status) : withDatabase(text);
+  throw new ApiError(withHint(message, hintOf(answer)), answer.status, answer.headers.get("X-Rq-Error") ?? "");
 }
 
 /**

@@ -119,7 +119,10 @@ export class Results {
   message(result, sql, hasRows) {
     const told = result?.error || this.error || (result ? "" : "No statement to run");
     const error = result?.code === "WRITE_IN_QUERY" && !may("execute") ? `Writing requires ${lacking("execute", "insert, update, delete or schema")}.` : told;
-    if (error) return h("div.message.error", { role: "alert" }, h("strong", {}, error, result?.line ? ` (line ${result.line})` : ""), result?.error ? h("code", {}, sql.slice(0, 2000)) : null);
+    if (error) {
+      return h("div.message.error", { role: "alert" }, h("strong", {}, error, result?.line ? ` (line ${result.line})` : ""),
+        result?.hint && error === told ? h("div.remedy", {}, `Hint: ${result.hint}`) : null, result?.error ? h("code", {}, sql.slice(0, 2000)) : null);
+    }
     if (hasRows) return "";
     const changes = result?.changes ?? 0;
     return h("p.message.quiet", {}, result?.undone ? "Rolled back because another statement failed." : changes > 0 ? `${counted(changes, "row")} changed.` : "Done.");

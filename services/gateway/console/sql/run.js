@@ -1,6 +1,6 @@
 // Sends statements and reads their results. Rows stay the lines of JSON that they came as: a row is taken apart when it is
 // shown, so a hundred thousand of them cost little (docs/http-api.md, typed).
-import { request } from "../base/api.js";
+import { hintOf, request } from "../base/api.js";
 import { may } from "../base/session.js";
 
 /**
@@ -34,6 +34,7 @@ export class Result {
     this.columns = columns;
     this.error = error;
     this.code = ""; // of the error (docs/errors.md)
+    this.hint = ""; // only the first failed statement of a request has one
     this.offset = offset;
     this.line = 0; // of the editor, where the mistake is
     this.changes = 0;
@@ -134,7 +135,9 @@ export async function run(body, { level = "weak", transaction = false, session, 
       break;
     }
   }
-  if (transaction && (reader.error || reader.results.some((r) => r.error))) for (const r of reader.results) r.undone = r.columns.length === 0 || r.changes > 0;
+  const failed = reader.results.find((r) => r.error);
+  if (failed) failed.hint = hintOf(answer);
+  if (transaction && (reader.error || failed)) for (const r of reader.results) r.undone = r.columns.length === 0 || r.changes > 0;
   return reader;
 }
 
