@@ -30,6 +30,11 @@ typedef struct sql_growth {
 /* Returns how many bytes it has read. Unless is_last, up to 32 remain, with which the next part must begin. */
 size_t sql_growth_read(sql_growth *g, rq_bytes sql, bool is_last);
 
+/* Whether a database uses at least 90 % of its limit. A limit of 0 is none. */
+static inline bool size_limit_is_near(uint64_t limit, uint64_t bytes) {
+        return limit != 0 && bytes >= limit - limit / 10;
+}
+
 /* Whether a database above its limit refuses this SQL. */
 bool size_limit_refuses(rq_bytes sql);
 

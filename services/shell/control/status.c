@@ -10,6 +10,7 @@
 #include "control/documents.h"
 #include "other_databases.h"
 #include "show/text.h"
+#include "size_limit.h"
 
 enum { NODE_WAIT_MS = 3000, AGAIN_S = 2, UNENFORCED_IDS_MAX = 10, NAME_BYTES = 64 };
 
@@ -368,13 +369,22 @@ static rq_bytes describe_database(const json_value *list, uint64_t id, char text
         return id == 0 ? rq_bytes_text("the default database") : name != NULL ? name->text : rq_bytes_text(text);
 }
 
+/* The alarm database_near_limit has no names, because not every reader of /status may know them. */
+static void show_nearly_full(const view *v, const json_value *list) {
+        name_list names = {0};
+        for (const json_value *d = document_first(list, "databases"); d != NULL; d = d->next)
+                if (size_limit_is_near(document_number(json_member(d, "size_limit")),
+                                       document_number(json_member(d, "bytes"))))
+                        name_list_add(&names, document_text(d, "name"));
+        if (names.count > 0)
+                (void) fprintf(v->c->s.out, "Databases that use at least 90 %% of their size limit: %s.\n", names.text);
+}
+
 static void show_notable_databases(const view *v) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         char text[NAME_BYTES];
         name_list names = {0};
-        if (!v->disk.has_several && v->unenforced_count == 0)
-                return;
         const json_value *list = list_databases(&v->c->s, &answer, &tree),
                          *only = v->unenforced_count == 1 ? name_in(list, v->unenforced_ids[0]) : NULL;
         for (size_t i = 0; i < v->unenforced_count; i++) /* the list only counts those beyond the ids */
@@ -386,6 +396,7 @@ static void show_notable_databases(const view *v) {
                                             "rqctl --database %.*s foreign-keys on.\n", names.text, TEXT_OF(option));
         if (v->disk.has_several)
                 (void) fprintf(v->c->s.out, "The database that uses most disk space is %.*s.\n", TEXT_OF(largest));
+        show_nearly_full(v, list);
 }
 
 static void show_databases(const view *v) {

@@ -1,6 +1,7 @@
 #include "replication/size_limits.h"
 
 #include "base/cleanup.h"
+#include "size_limit.h"
 #include "wire.h"
 
 enum { NUMBERS_FIELD = 1 };
@@ -42,7 +43,7 @@ bool store_nears_size_limit(const store *s) {
         const database_catalog *c = router_catalog(s->router);
         for (size_t i = 0; i < c->count; i++) {
                 const catalog_entry *e = &c->entries[i];
-                if (e->state == DATABASE_LIVE && e->size_limit != 0 && e->bytes >= e->size_limit - e->size_limit / 10)
+                if (e->state == DATABASE_LIVE && size_limit_is_near(e->size_limit, e->bytes))
                         return true;
         }
         return false;

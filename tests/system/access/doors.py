@@ -252,6 +252,19 @@ def an_owner_sees_no_other_tenant(c):
         c.check(done.returncode != 0 and done.stdout == "" and "permission status (403)" in done.stderr, f"{command}: {done.stdout} {done.stderr}")
 
 
+def who_sees_a_full_database(c):
+    admin = started(c, users=ONLY_ADMIN)
+    for name, size in (("shop", 920_000), ("wiki", 1_500_000), ("blog", 500_000)):
+        admin.json("PUT", "/databases/" + name, {"size_limit": 1_000_000})
+        admin.within(name).sql(f"CREATE TABLE t AS SELECT zeroblob({size}) AS v")
+    watcher = admin.member("watcher", grant("select", "wiki"), permissions=["status"])
+    wait_for("the alarm", 60, lambda: b"database_near_limit" in watcher.request("GET", "/status?key=alarms").body)
+    for env, names in ((None, "shop, wiki"), ({"RQSQL_TOKEN": watcher.token}, "wiki")):
+        done = tool(c, admin.node, "rqctl", "status", env=env)
+        c.check(f"90 % of their size limit: {names}.\n" in done.stdout and ("shop" in done.stdout + done.stderr) == ("shop" in names),
+                f"rqctl status names {names}: {done.stdout} {done.stderr}")
+
+
 def changes(c):
     admin = started(c)
     admin.json("PUT", "/db/changes")
@@ -525,7 +538,7 @@ def every_change_is_logged(c):
 
 
 TESTS = [every_route, statements, statements_through_the_proxy, statistics_are_not_public, the_status_of_a_database_needs_select, changes,
-         an_owner_sees_no_other_tenant,
+         an_owner_sees_no_other_tenant, who_sees_a_full_database,
          a_revocation_while_the_proxy_resumes_a_stream, changes_of_the_schema_and_of_virtual_tables, ownership, downloads, audit,
          owners_through_the_proxy, shared_connections, monitoring_shows_no_rows, a_proxied_download_is_cut,
          a_flood_of_denials_hides_no_other, every_change_is_logged]
