@@ -45,12 +45,15 @@ FULL_TEST_PACKAGES+=(libhttp-parser-dev libyajl-dev)
 FULL_TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
 # For the web console.
 FULL_TEST_PACKAGES+=(chromium chromium-driver)
+# For the container image, and the chart on a real Kubernetes.
+KUBERNETES_PACKAGES=(containerd runc containernetworking-plugins conntrack iptables openssl busybox-static)
+FULL_TEST_PACKAGES+=(skopeo umoci "${KUBERNETES_PACKAGES[@]}")
 # Installing these would start them, so unpack_servers only extracts their programs.
 SERVER_PACKAGES=(etcd-server prometheus haproxy nginx)
 CROSS_PACKAGES=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static mmdebstrap)
 RELEASE_PACKAGES=(git python3 g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent flit)
 # Only for ./check --long: SQLite's own tests, and the tests of a release.
-LONG_TEST_PACKAGES=(tcl-dev "${RELEASE_PACKAGES[@]}" "${CROSS_PACKAGES[@]}" skopeo umoci runc podman podman-compose netavark aardvark-dns iptables qemu-system-arm cpio)
+LONG_TEST_PACKAGES=(tcl-dev "${RELEASE_PACKAGES[@]}" "${CROSS_PACKAGES[@]}" podman podman-compose netavark aardvark-dns qemu-system-arm cpio)
 
 # For mmdebstrap --variant=extract, which keeps no package database: writes names and versions to .packages in the tree.
 LIST_PACKAGES_HOOK='for deb in "$1"/var/cache/apt/archives/*.deb; do dpkg-deb -W --showformat "\${Package} \${Version}\n" "$deb"; done >"$1/.packages"'

@@ -4,8 +4,9 @@
     tests/kubernetes/release.py                 root, Debian 12, micromamba; builds the image first
     tests/kubernetes/release.py --only scaling  one task; --list names them
     tests/kubernetes/release.py --folder DIR    keeps the programs, the image and the logs there: the next run is quicker
+    tests/kubernetes/release.py --families 6    an IPv6-only cluster; 6,4 is dual-stack with IPv6 as the primary family
 
-./check doesn't run it.
+The cluster runs in network and mount namespaces of its own. Only one can run on a machine: kubelets share their control groups.
 """
 
 import argparse
@@ -14,6 +15,7 @@ import http.client
 import json
 import os
 import shutil
+import socket
 import ssl
 import subprocess
 import sys
@@ -24,6 +26,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(ROOT, "tests", "system"))
+import cluster_net
 from rqnode import Tally, exit_on_sigterm
 
 CHART = os.path.join(ROOT, "packaging", "kubernetes", "rq")
@@ -37,14 +40,20 @@ USERS = [
     {"username": "*", "perms": ["ready"]},
 ]
 SECURED = ["tls.http.secret=web", "auth.secret=users", "auth.joinAs=node", "auth.removeAs=keeper", "auth.password.secret=keeper"]
+# What docs/clusters.md prescribes for a dual-stack cluster whose primary family is IPv6.
+BOTH_FAMILIES = ("env[0].name=RQ_HTTP_ADDR", "env[0].value=:4001", "env[1].name=RQ_RAFT_ADDR", "env[1].value=:4002")
+# The kubelet sets these for the whole machine, unless it finds them set.
+KERNEL_SETTINGS = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1}
+# What the cluster writes to outside its own directory.
+FIXED_DIRECTORIES = ("/run/netns", "/run/containerd", "/var/lib/cni", "/var/lib/kubelet", "/var/log/containers")
 
 
 class Kubernetes:
     """The cluster, and a release "rq" in it."""
 
-    def __init__(self, folder):
-        self.folder = folder
-        self.environment = {**os.environ, "KUBECONFIG": os.path.join(folder, "kubeconfig"),
+    def __init__(self, folder, families):
+        self.folder, self.families = folder, families.split(",")
+        self.environment = {**os.environ, "FAMILIES": families, "KUBECONFIG": os.path.join(folder, "kubeconfig"),
                             "PATH": os.path.join(folder, "tools", "bin") + ":" + os.environ["PATH"]}
         self.environment |= {"HELM_%s_HOME" % kind: os.path.join(folder, "helm", kind) for kind in ("CACHE", "CONFIG", "DATA")}
         self.secured = False
@@ -63,6 +72,8 @@ class Kubernetes:
         return self.run("kubectl", *words, **more)
 
     def helm(self, command, *settings, chart=CHART, flags=(), **more):
+        if self.families == ["6", "4"]:
+            settings += BOTH_FAMILIES
         return self.run("helm", command, "rq", chart, *SMALL, *(word for s in settings for word in ("--set", s)), *flags, **more)
 
     def address(self):
@@ -211,6 +222,51 @@ def run_note(t, k, notes):
     t.check(code == 0 and "leader" in text, "%s: %d %s" % (command, code, text))
 
 
+def accepts(address, port):
+    try:
+        socket.create_connection((address, port), 15).close()
+        return True
+    except ConnectionRefusedError:
+        return False
+
+
+def network(t, k):
+    """The Services and listeners follow the cluster's IP family. A failover, the sidecar, and a node that leaves work over it."""
+    run_note(t, k, install(t, k))
+    for service in json.loads(k.kubectl("get", "service", "rq", "rq-nodes", "-o", "json"))["items"]:
+        found = service["spec"]["ipFamilyPolicy"], service["spec"]["ipFamilies"]
+        t.check(found == ("SingleStack", ["IPv" + k.families[0]]), "the Service %s: %s" % (service["metadata"]["name"], found))
+    addresses = k.kubectl("get", "pod", "rq-0", "-o", "jsonpath={.status.podIPs[*].ip}").split()
+    t.check(["6" if ":" in a else "4" for a in addresses] == k.families, "the pod's addresses: %s" % addresses)
+    for port in (4001, 4002):
+        found = [a for a in addresses if accepts(a, port)]
+        t.check(found == (addresses[:1] if k.families[0] == "4" else addresses), "port %d is open on %s of %s" % (port, found, addresses))
+    code, text = k.kubectl("exec", "rq-0", "--", "curl", "-sS", "-o", "/tmp/x", "http://localhost:4001/readyz", may_fail=True)
+    t.check(code != 0 and "Failure writing" in text, "the root is read-only: %d %s" % (code, text))
+
+    # The application is the pause image. Requests come from the sidecar's container, which has curl.
+    with open(os.path.join(os.path.dirname(CHART), "proxy-sidecar.yaml"), encoding="utf-8") as f:
+        k.kubectl("apply", "-f", "-", text=f.read().replace("registry.example.com/app:1", "pause:local").replace("replicas: 2", "replicas: 1"))
+    k.kubectl("rollout", "status", "deployment/app", "--timeout=240s")
+
+    def through_sidecar(statement):
+        text = k.kubectl("exec", "deployment/app", "-c", "rq-proxy", "--", "curl", "-sS", "--json", json.dumps([statement]), "http://localhost:4000/db/request")
+        return json.loads(text)["results"][0]
+    t.check(through_sidecar("INSERT INTO t VALUES(1)").get("rows_affected") == 1, "a write through the sidecar")
+
+    def replace_leader():
+        leader = k.leader()
+        address = lambda: k.kubectl("get", "pod", leader, "-o", "jsonpath={.status.podIP}")
+        before = address()
+        k.kubectl("delete", "pod", leader)
+        t.check(k.settled(3) and address() != before, "the leader is back at another address: %s %s" % (k.pods(), k.members()))
+    under_load(t, k, "the leading pod deleted", replace_leader)
+    t.check(through_sidecar("SELECT min(id) FROM t").get("values") == [[1]], "the sidecar follows")
+    k.kubectl("delete", "deployment", "app", "--wait=false")
+    k.kubectl("scale", "statefulset/rq", "--replicas=2")    # the pod asks the API server whether it is to leave
+    t.check(k.settled(2), "a node has left: %s %s" % (k.pods(), k.members()))
+
+
 def updates(t, k):
     """A rolling update, and a pod that is deleted, cost no request. A machine can be drained."""
     run_note(t, k, install(t, k))
@@ -333,7 +389,7 @@ def older(t, k):
     under_load(t, k, "kubectl scale, 3 to 1", lambda: k.kubectl("scale", "statefulset/rq", "--replicas=1") and t.check(k.settled(1), "one: %s" % k.members()))
 
 
-TASKS = {f.__name__: f for f in (updates, scaling, nothing, upgrades, rendered, secured, growing, older)}
+TASKS = {f.__name__: f for f in (network, updates, scaling, nothing, upgrades, rendered, secured, growing, older)}
 
 
 def make_secrets(k):
@@ -350,12 +406,54 @@ def make_secrets(k):
         k.kubectl("create", "secret", "tls", "web", "--cert", certificate, "--key", key)
 
 
+def missing(families):
+    """Why no cluster can run here; None if one can."""
+    if not shutil.which("micromamba"):
+        return "needs micromamba"
+    if subprocess.run(["pgrep", "-x", "kubelet|k3s.*"], stdout=subprocess.DEVNULL, check=False).returncode == 0:
+        return "a kubelet is running, and a second one would kill its pods"
+    return cluster_net.ipv6_missing() if "6" in families else cluster_net.missing()
+
+
+def isolate(folder):
+    """Prepares the new namespaces, and keeps the cluster from changing the machine's files and kernel settings."""
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    for path in FIXED_DIRECTORIES:
+        subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "none", path], check=True)
+    for name, value in KERNEL_SETTINGS.items():
+        path = os.path.join(folder, os.path.basename(name))
+        with open(path, "w", encoding="utf-8") as f:
+            print(value, file=f)
+        subprocess.run(["mount", "--bind", path, "/proc/sys/" + name], check=True)
+
+
+def run_tasks(args, tasks):
+    t, k = Tally(), Kubernetes(args.folder, args.families)
+    isolate(args.folder)
+    try:
+        k.run(ONE_NODE, "start", args.folder)
+        k.run(ONE_NODE, "load", args.folder, args.image)
+        make_secrets(k)
+        for name in tasks:
+            failed = t.failed
+            try:
+                TASKS[name](t, k)
+            except (RuntimeError, OSError, ValueError, KeyError) as error:
+                t.check(False, "%s: %s" % (name, error))
+            if t.failed > failed:
+                print(k.kubectl("get", "pods,pvc", may_fail=True)[1], k.kubectl("get", "events", "--sort-by=.lastTimestamp", may_fail=True)[1][-3000:])
+    finally:
+        subprocess.run([ONE_NODE, "stop", args.folder], check=False)
+    return t.finish()
+
+
 def main():
     exit_on_sigterm()
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", help="names of tasks, with commas")
     parser.add_argument("--folder", help="where the cluster lives (default: a new one, which goes)")
     parser.add_argument("--image", help="an image that packaging/container/build has made; default: a new one")
+    parser.add_argument("--families", default="4", choices=("4", "6", "4,6", "6,4"), metavar="LIST", help="IP versions, the primary one first (default: 4)")
     parser.add_argument("--list", action="store_true", help="name the tasks")
     args = parser.parse_args()
     if args.list:
@@ -365,32 +463,28 @@ def main():
     tasks = args.only.split(",") if args.only else list(TASKS)
     if not set(tasks) <= set(TASKS):
         parser.error("--only takes some of %s" % ", ".join(TASKS))
-    if os.geteuid() != 0 or not shutil.which("micromamba"):
-        print("0 passed, 0 failed, 1 skipped (needs root and micromamba)")
+    if cluster_net.inside():
+        return run_tasks(args, tasks)
+    why = missing(args.families)
+    if why:
+        print("SKIP the chart on Kubernetes: %s\n0 passed, 0 failed, 1 skipped" % why)
         return 0
     folder = os.path.abspath(args.folder or tempfile.mkdtemp(prefix="rqkube-"))
     os.makedirs(folder, exist_ok=True)
     image = os.path.abspath(args.image or os.path.join(folder, "rq.tar"))
-    t, k = Tally(), Kubernetes(folder)
-    try:
+    try:    # downloads first: the namespace has no route to the outside
         if not args.image:
             subprocess.run([os.path.join(ROOT, "packaging", "container", "build"), image], check=True)
-        subprocess.run([ONE_NODE, "start", folder], check=True)
-        subprocess.run([ONE_NODE, "load", folder, image], check=True)
-        make_secrets(k)
-        for name in tasks:
-            failed = t.failed
+        subprocess.run([ONE_NODE, "install", folder], check=True)
+        with subprocess.Popen(["unshare", "--net", "--mount", sys.executable, *sys.argv, "--folder", folder, "--image", image],
+                              env={**os.environ, cluster_net.INSIDE: "1"}) as inner:
             try:
-                TASKS[name](t, k)
-            except (RuntimeError, OSError, ValueError) as error:
-                t.check(False, "%s: %s" % (name, error))
-            if t.failed > failed:
-                print(k.kubectl("get", "pods,pvc", may_fail=True)[1], k.kubectl("get", "events", "--sort-by=.lastTimestamp", may_fail=True)[1][-3000:])
+                return inner.wait()
+            finally:
+                inner.terminate()
     finally:
-        subprocess.run([ONE_NODE, "stop", folder], check=False)
         if not args.folder:
             shutil.rmtree(folder, ignore_errors=True)
-    return t.finish()
 
 
 if __name__ == "__main__":

@@ -48,6 +48,11 @@ def missing():
     return done.stderr.strip() or "ip or unshare failed" if done.returncode else None
 
 
+def ipv6_missing():
+    """Why there can be no Ipv6Network here; None if there can."""
+    return missing() or (None if os.path.exists("/proc/net/if_inet6") else "the kernel has no IPv6")
+
+
 def mounts_missing():
     """Why no tmpfs can be mounted here; None if it can. Root in a container may lack the capability."""
     with tempfile.TemporaryDirectory(prefix="rqtest-") as directory:
@@ -87,6 +92,8 @@ def _mac(number):
 class Network:
     """Members are numbered from 0. Use it after enter()."""
 
+    PREFIX, MASK = SUBNET, "/24"
+
     def __init__(self, size):
         self.size = size
         self._cut = set()       # (from, to)
@@ -98,15 +105,15 @@ class Network:
             self._open_device(i)
             _run("ip", "neigh", "replace", self.host(i), "lladdr", _mac(i + 1), "nud", "permanent", "dev", "rqbr")
             lines = ["link set lo up", "link set eth0 up",
-                     "addr add %s/24 dev eth0" % self.host(i),
-                     "neigh replace %s%d lladdr %s nud permanent dev eth0" % (SUBNET, HUB, _mac(HUB))]
+                     "addr add %s%s dev eth0" % (self.host(i), self.MASK),
+                     "neigh replace %s%d lladdr %s nud permanent dev eth0" % (self.PREFIX, HUB, _mac(HUB))]
             lines += [self._neighbour(j, _mac(j + 1)) for j in range(size) if j != i]
             _run("ip", "-n", self.name(i), "-batch", "-", text="\n".join(lines))
 
     def _open_hub(self):
         _run("ip", "-batch", "-", text="\n".join([
             "link add rqbr address %s type bridge" % _mac(HUB), "link set rqbr up",
-            "addr add %s%d/24 dev rqbr" % (SUBNET, HUB)]))
+            "addr add %s%d%s dev rqbr" % (self.PREFIX, HUB, self.MASK)]))
 
     def _open_device(self, i):
         _run("ip", "-batch", "-", text="\n".join([
@@ -117,9 +124,9 @@ class Network:
     def name(i):
         return "rqn%d" % i
 
-    @staticmethod
-    def host(i):
-        return "%s%d" % (SUBNET, i + 1)
+    @classmethod
+    def host(cls, i):
+        return "%s%d" % (cls.PREFIX, i + 1)
 
     @staticmethod
     def ports():
@@ -143,6 +150,19 @@ class Network:
 
     def heal(self):
         self.cut(())
+
+    def remove(self):
+        """Makes way for another network in the same namespace."""
+        for i in range(self.size):
+            _run("ip", "link", "delete", "rqv%d" % i)
+            _run("ip", "netns", "delete", self.name(i))
+        _run("ip", "link", "delete", "rqbr")
+
+
+class Ipv6Network(Network):
+    """Its members have no IPv4 address but 127.0.0.1."""
+
+    PREFIX, MASK = "fd00:77::", "/64 nodad"
 
 
 TUNSETIFF, IFF_TAP, IFF_NO_PI = 0x400454ca, 2, 0x1000

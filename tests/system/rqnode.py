@@ -109,7 +109,7 @@ class Client:
             body = body.encode("utf-8")
         headers = {**({"Authorization": self.credentials(target)} if self.credentials else {}), **self.headers, **(headers or {})}
         deadline = time.monotonic() + (timeout or self.timeout)
-        lines = ["%s %s HTTP/1.1" % (method, named_form.target(target)), "Host: " + headers.pop("Host", "%s:%d" % (self.host, self.port))]
+        lines = ["%s %s HTTP/1.1" % (method, named_form.target(target)), "Host: " + headers.pop("Host", ("[%s]:%d" if ":" in self.host else "%s:%d") % (self.host, self.port))]
         if body is not None and not any(h.lower() == "transfer-encoding" for h in headers):
             lines.append("Content-Length: %d" % len(body))
         lines += ["%s: %s" % item for item in headers.items()]

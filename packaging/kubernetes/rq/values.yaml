@@ -38,6 +38,7 @@ backup:
   restore: false        # a new cluster begins with the latest backup there
 
 # Any other flag of rqd, as a variable: {name: RQ_LOG_LEVEL, value: info}
+# A dual-stack cluster whose primary family is IPv6 needs {name: RQ_HTTP_ADDR, value: ":4001"} and {name: RQ_RAFT_ADDR, value: ":4002"}.
 env: []
 # Files that flags name, as volumes and their mounts.
 volumes: []

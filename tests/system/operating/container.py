@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
-"""The container image: three nodes by runc, each in a network namespace of its own; and packaging/container/compose.yaml by podman.
+"""The container image: nodes run by runc, on an IPv4 and an IPv6-only network of namespaces; and packaging/container/compose.yaml by podman.
 
-Root, skopeo, umoci, runc; podman-compose, netavark, aardvark-dns and iptables for the second part. The image is what packaging/container/build
-has made: tests/system/operating/container.py --image rq.tar
+Needs root, skopeo, umoci, runc and dnsmasq; for the compose file, podman-compose, netavark, aardvark-dns and iptables.
+packaging/container/build makes the image: tests/system/operating/container.py --image rq.tar [--only WORD]...
 """
 
+import argparse
+import contextlib
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -18,8 +21,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import cases
 import cluster_net
 import readme_example
-from cluster_nodes import wait_for
-from rqnode import Client, HttpFailure, Tally, exit_on_sigterm
+from cluster_nodes import ask, execute, led, query, wait_for
+from rqnode import HANG, Client, HttpFailure, Tally, exit_on_sigterm
 
 MIB = 1 << 20
 IMAGE_MIB_MAX = 60
@@ -31,11 +34,11 @@ def run(*words, **more):
 
 
 class Container:
-    """One node: the image's own settings, a read-only root, a volume for /data, no privilege."""
+    """One node: the image's own settings, a read-only root, a volume for /data and nothing else to write to, no privilege."""
 
-    def __init__(self, layout, folder, network, number):
+    def __init__(self, layout, folder, network, number, variables):
         self.name, self.number, self.network = "rqtest-%d-%d" % (os.getpid(), number), number, network
-        self.bundle = os.path.join(folder, "bundle%d" % number)
+        self.node_id, self.bundle = variables.get("RQ_NODE_ID"), os.path.join(folder, "bundle%d" % number)
         done = run("umoci", "unpack", "--image", layout, self.bundle)
         if done.returncode:
             raise OSError(done.stderr)
@@ -43,13 +46,13 @@ class Container:
         os.mkdir(self.data)
         os.chown(self.data, USER, USER)
         self.process = None
-        self.configure()
+        self.health_check = json.loads(run("skopeo", "inspect", "--config", "--raw", "oci:" + layout).stdout)["config"]["Healthcheck"]["Test"][1:]
+        self.configure(variables)
 
-    def configure(self):
-        hosts = ["%s:4002" % self.network.host(i) for i in range(3)]
-        own = self.network.host(self.number)
-        variables = {"RQ_NODE_ID": "n%d" % (self.number + 1), "RQ_RAFT_ADV_ADDR": own + ":4002", "RQ_HTTP_ADV_ADDR": own + ":4001",
-                     "RQ_BOOTSTRAP_EXPECT": "3", "RQ_JOIN": ",".join(hosts)}
+    def configure(self, variables):
+        # Every container engine provides these two files.
+        pathlib.Path(self.bundle, "rootfs/etc/hosts").write_text("127.0.0.1 localhost\n::1 localhost\n", encoding="utf-8")
+        pathlib.Path(self.bundle, "rootfs/etc/resolv.conf").write_text("nameserver %s\n" % hub(self.network), encoding="utf-8")
         path = os.path.join(self.bundle, "config.json")
         with open(path, encoding="utf-8") as f:
             config = json.load(f)
@@ -58,9 +61,8 @@ class Container:
         process["env"] = [e for e in process["env"] if e.split("=")[0] not in variables] + ["%s=%s" % v for v in variables.items()]
         process["capabilities"], process["noNewPrivileges"] = {}, True
         config["root"]["readonly"] = True
-        config["mounts"] = [m for m in config["mounts"] if m["destination"] not in ("/data", "/tmp", "/etc/resolv.conf")]
-        config["mounts"] += [{"destination": "/data", "type": "none", "source": self.data, "options": ["bind", "rw", "nosuid"]},
-                             {"destination": "/tmp", "type": "tmpfs", "source": "tmpfs", "options": ["nosuid", "nodev"]}]
+        config["mounts"] = [m for m in config["mounts"] if m["destination"] not in ("/data", "/tmp", "/dev/shm", "/etc/resolv.conf")]
+        config["mounts"] += [{"destination": "/data", "type": "none", "source": self.data, "options": ["bind", "rw", "nosuid"]}]
         config["linux"]["namespaces"] = [n for n in config["linux"]["namespaces"] if n["type"] not in ("network", "user", "cgroup")]
         with open(path, "w", encoding="utf-8") as f:
             json.dump(config, f)
@@ -86,48 +88,116 @@ class Container:
             found[lines["Name"]] = (pid, int(lines["Uid"].split("\t")[0]), lines["State"][0])
         return found
 
-    def ask(self, method, target, body=None):
-        client = Client(4001, host=self.network.host(self.number))
-        try:
-            return client.request(method, target, body, {"Content-Type": "application/json"} if body else None)
-        finally:
-            client.close()
+    def client(self, timeout=HANG):
+        return Client(4001, timeout, self.network.host(self.number))
 
     def is_ready(self):
         try:
-            return self.ask("GET", "/readyz").status == 200
+            return ask(self, "GET", "/readyz").status == 200
         except HttpFailure:
             return False
 
-    def end(self):
+    def is_healthy(self):
+        return self.execute(*self.health_check).returncode == 0
+
+    def listeners(self):
+        return set(run(*self.inside(), "ss", "-Hltn").stdout.split()[3::5])
+
+    def kill(self):
         run("runc", "delete", "--force", self.name)
+        if self.process:
+            self.process.wait(HANG)
 
 
-def check(t, image, folder):
-    layout = os.path.join(folder, "layout")
+def hub(network):
+    return network.PREFIX + str(cluster_net.HUB)
+
+
+@contextlib.contextmanager
+def running(t, image, folder, network, settings):
+    """Ready containers, one for each set of environment variables. Removes the network afterwards."""
+    layout, nodes, failed = os.path.join(folder, "layout"), [], t.failed
     subprocess.run(["skopeo", "copy", "--quiet", "oci-archive:" + image, "oci:%s:rq" % layout], check=True)    # this machine's architecture
     size = sum(blob.stat().st_size for blob in os.scandir(layout + "/blobs/sha256"))
     t.check(size <= IMAGE_MIB_MAX * MIB, "the image has %d MiB" % (size // MIB))
-    network = cluster_net.Network(3)
-    nodes = []
     try:
-        for i in range(3):
-            nodes.append(Container(layout + ":rq", folder, network, i))
+        nodes.extend(Container(layout + ":rq", folder, network, i, variables) for i, variables in enumerate(settings))
         for node in nodes:
             node.start()
         for node in nodes:
-            wait_for("node %d is ready" % node.number, 20, node.is_ready)
-        t.check(nodes[0].ask("POST", "/db/execute", b'["CREATE TABLE t(a)","INSERT INTO t VALUES(1)"]').status == 200, "a write")
-        t.check(b"[[1]]" in nodes[2].ask("GET", "/db/query?level=strong&q=SELECT%20a%20FROM%20t").body, "a read at another node")
-        check_one(t, nodes[0])
-    except cases.STOPS as e:
-        t.check(False, "stopped: %s" % e)
+            wait_for("node %d is ready" % node.number, HANG, node.is_ready)
+        yield nodes
     finally:
-        if t.failed:
-            for node in nodes:
-                print(open(node.log, encoding="utf-8", errors="replace").read()[-1500:])   # pylint: disable=consider-using-with
         for node in nodes:
-            node.end()
+            node.kill()
+            if node.process and (t.failed > failed or sys.exc_info()[0]):
+                print(pathlib.Path(node.log).read_text(encoding="utf-8", errors="replace")[-1500:])
+        network.remove()
+
+
+def members(hosts):
+    """The environment of each node of a new cluster."""
+    return [{"RQ_NODE_ID": "n%d" % (i + 1), "RQ_RAFT_ADV_ADDR": host + ":4002", "RQ_HTTP_ADV_ADDR": host + ":4001",
+             "RQ_BOOTSTRAP_EXPECT": str(len(hosts)), "RQ_JOIN": ",".join(h + ":4002" for h in hosts)} for i, host in enumerate(hosts)]
+
+
+def ipv4_cluster(t, image, folder):
+    network = cluster_net.Network(3)
+    with running(t, image, folder, network, members([network.host(i) for i in range(3)])) as nodes:
+        execute(nodes[0], "CREATE TABLE t(a)", "INSERT INTO t VALUES(1)")
+        t.check(query(nodes[2], "SELECT a FROM t") == [(1,)], "a read at another node")
+        t.check(nodes[0].listeners() == {"0.0.0.0:4001", "0.0.0.0:4002"}, "it listens on IPv4 only: %s" % nodes[0].listeners())
+        check_one(t, nodes[0])
+
+
+def ipv6_defaults(t, image, folder):
+    with running(t, image, folder, cluster_net.Ipv6Network(1), [{}]) as (node,):
+        execute(node, "CREATE TABLE t(a)", ["INSERT INTO t VALUES(?)", "x" * 3 * MIB])
+        for words in (("rqctl", "backup", "--all", "/data/all.backup"), ("rqctl", "load", "--all", "--yes", "/data/all.backup"),
+                      ("rqsql", "http://localhost:4001", "VACUUM")):
+            done = node.execute(*words)
+            t.check(done.returncode == 0, "%s: %s%s" % (" ".join(words), done.stdout, done.stderr))
+        check_one(t, node)
+        node.start()
+        wait_for("it is ready after a restart", HANG, node.is_ready)
+        t.check(query(node, "SELECT length(a) FROM t") == [(3 * MIB,)], "the volume has kept the data")
+
+
+def ipv6_cluster(t, image, folder):
+    """The nodes' names have only AAAA records."""
+    network, names = cluster_net.Ipv6Network(3), ["n%d.test" % n for n in (1, 2, 3)]
+    with subprocess.Popen(["dnsmasq", "--keep-in-foreground", "--no-resolv", "--no-hosts", "--conf-file=/dev/null", "--pid-file=", "--user=root",
+                           "--log-facility=" + os.path.join(folder, "dns.log"), "--local=/#/",
+                           *("--host-record=%s,%s" % (name, network.host(i)) for i, name in enumerate(names))]) as dns:
+        try:
+            with running(t, image, folder, network, members(names)) as nodes:
+                check_failover(t, nodes)
+        finally:
+            dns.terminate()
+
+
+def check_failover(t, nodes):
+    execute(nodes[0], "CREATE TABLE t(a)")
+    for node in nodes:
+        execute(node, ["INSERT INTO t VALUES(?)", node.number])
+        t.check(node.is_healthy(), "the health check of node %d" % node.number)
+    old = led(nodes)
+    old.kill()
+    others = [node for node in nodes if node is not old]
+    leader = led(others)
+    follower = next(node for node in others if node is not leader)
+    execute(follower, "INSERT INTO t VALUES(3)")
+    leader.kill()
+    wait_for("the last node is not ready", HANG, lambda: not follower.is_ready())
+    t.check(follower.is_healthy(), "a node without a leader stays healthy, so that no engine restarts it")
+    for node in (old, leader):
+        node.start()
+    for node in nodes:
+        wait_for("node %d has all rows" % node.number, HANG, lambda n=node: query(n, "SELECT a FROM t", "none") == [(0,), (1,), (2,), (3,)])
+    led(nodes)
+    wait_for("rqctl status finds no problem", HANG, lambda: old.execute("rqctl", "status").returncode == 0)
+    doctor = old.execute("rqd", "doctor")   # 1 is a warning, such as one about this machine's clock
+    t.check(doctor.returncode in (0, 1) and "3 of 3 members respond" in doctor.stdout, "rqd doctor: %s%s" % (doctor.stdout, doctor.stderr))
 
 
 def check_one(t, node):
@@ -136,10 +206,9 @@ def check_one(t, node):
     t.check(all(uid == USER for _, uid, _ in processes.values()), "none is root: %s" % processes)
     with open("/proc/%d/status" % processes["rqd"][0], encoding="utf-8") as f:
         t.check("NSpid:\t%d\t1\n" % processes["rqd"][0] in f.read(), "rqd is process 1")
-    healthy = node.execute("curl", "-fsS", "-m", "3", "http://localhost:4001/readyz?noleader")
-    t.check(healthy.returncode == 0, "the health check: %s%s" % (healthy.stdout, healthy.stderr))
+    t.check(node.is_healthy(), "the health check")
     t.check(node.execute("rqctl", "status").returncode == 0, "rqctl status")
-    t.check(node.execute("curl", "-sS", "-o", "/usr/x", "http://localhost:4001/readyz").returncode != 0, "its root can't be written to")
+    t.check(node.execute("curl", "-sS", "-o", "/tmp/x", "http://localhost:4001/readyz").returncode != 0, "its root can't be written to")
     os.kill(processes["rq-store"][0], signal.SIGKILL)
     wait_for("the store runs again", 30, lambda: node.processes().get("rq-store", processes["rq-store"])[0] != processes["rq-store"][0] and node.is_ready())
     t.check(all(state != "Z" for _, _, state in node.processes().values()), "nothing dead is left")
@@ -173,7 +242,7 @@ runroot = "{0}/run"
 COMPOSE, MIRROR = (os.path.join(cases.ROOT, "packaging/container", name) for name in ("compose.yaml", "mirror.yaml"))
 
 
-def check_compose(t, image, folder):
+def compose_file(t, image, folder):
     """As docs/clusters.md says, with folders of podman's own. Its networks are in this program's namespace."""
     environment = dict(os.environ)
     for variable, name, text in (("CONTAINERS_CONF", "containers.conf", CONTAINERS), ("CONTAINERS_STORAGE_CONF", "storage.conf", STORAGE)):
@@ -187,7 +256,7 @@ def check_compose(t, image, folder):
     def compose(*words):
         return podman("-f", COMPOSE, "-f", MIRROR, *words, program="podman-compose")
 
-    def ask(port, method, target, body=None):
+    def request(port, method, target, body=None):
         client = Client(port)
         try:
             return client.request(method, target, body, {"Content-Type": "application/json"} if body else None)
@@ -201,9 +270,9 @@ def check_compose(t, image, folder):
     started = compose("up", "-d")
     try:
         for port in (4001, 4011, 4021):
-            wait_for("the node at port %d is ready" % port, 60, lambda p=port: getattr(ask(p, "GET", "/readyz"), "status", 0) == 200)
-        t.check(ask(4001, "POST", "/db/execute", b'["CREATE TABLE t(a)","INSERT INTO t VALUES(1)"]').status == 200, "a write")
-        t.check(b"[[1]]" in ask(4021, "GET", "/db/query?level=strong&q=SELECT%20a%20FROM%20t").body, "a read at another node")
+            wait_for("the node at port %d is ready" % port, 60, lambda p=port: getattr(request(p, "GET", "/readyz"), "status", 0) == 200)
+        t.check(request(4001, "POST", "/db/execute", b'["CREATE TABLE t(a)","INSERT INTO t VALUES(1)"]').status == 200, "a write")
+        t.check(b"[[1]]" in request(4021, "GET", "/db/query?level=strong&q=SELECT%20a%20FROM%20t").body, "a read at another node")
         readme_example.check(t, "the image")
         mirror = podman("ps", "--quiet", "--filter", "name=mirror").stdout.strip()
         status = lambda: json.loads(podman("exec", mirror, "rqctl", "--json", "mirror", "status", "/data/app.db").stdout or "{}")
@@ -215,29 +284,37 @@ def check_compose(t, image, folder):
         t.check(ended.returncode == 0 and podman("ps", "--all", "--quiet").stdout == "", "all are gone: %s" % ended.stderr[-500:])
 
 
+# Each part, and the programs that it needs.
+RUNC = ("skopeo", "umoci", "runc")
+PARTS = {ipv4_cluster: RUNC, ipv6_defaults: RUNC, ipv6_cluster: (*RUNC, "dnsmasq"), compose_file: ("runc", "podman", "podman-compose", "iptables")}
+
+
 def main():
-    if "--image" not in sys.argv[1:-1]:
-        print("usage: container.py --image FILE.tar", file=sys.stderr)
-        return 2
-    why = cluster_net.missing() or next(("no " + p for p in ("skopeo", "umoci", "runc") if shutil.which(p) is None), None)
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--image", required=True, type=os.path.abspath)
+    parser.add_argument("--only", action="append", help="parts with this in their names")
+    args, why = parser.parse_args(), cluster_net.missing()
     if why is not None:
-        print("0 passed, 0 failed, 1 skipped (%s)" % why)
+        print("SKIP the image: %s\n0 passed, 0 failed, 1 skipped" % why)
         return 0
     if not cluster_net.inside():
         cluster_net.enter()
     exit_on_sigterm()
     t, skipped = Tally(), 0
-    image = os.path.abspath(sys.argv[sys.argv.index("--image") + 1])
-    for part in (check, check_compose):
-        missing = part is check_compose and next((p for p in ("podman", "podman-compose", "iptables") if shutil.which(p) is None), None)
-        if missing:
-            print("SKIP the compose file: no %s" % missing)
+    for part, programs in PARTS.items():
+        if not any(word in part.__name__ for word in args.only or [""]):
+            continue
+        why = next(("no " + p for p in programs if shutil.which(p) is None), None) or ("ipv6" in part.__name__ and cluster_net.ipv6_missing())
+        if why:
+            print("SKIP %s: %s" % (part.__name__, why))
             skipped += 1
             continue
         folder = tempfile.mkdtemp(prefix="rqcontainer-")
         os.chmod(folder, 0o755)
         try:
-            part(t, image, folder)
+            part(t, args.image, folder)
+        except cases.STOPS as e:
+            t.check(False, "%s: %s" % (part.__name__, cases.stop_text(e)))
         finally:
             shutil.rmtree(folder, ignore_errors=True)
     return t.finish(skipped)
