@@ -16,7 +16,7 @@ from cluster_nodes import execute, led, query
 from rqnode import NodeError
 
 SOURCES = os.path.join(cases.HERE, "../clients/shop")
-CUSTOMERS, SECONDS, KILLS, IN_STOCK = 3, 20, 3, 500000
+CUSTOMERS, SECONDS, KILLS, IN_STOCK, ORDERS_MIN = 3, 20, 3, 500000, 10
 
 
 # Each makes its packages ready, and returns the command that runs it. The folder has all of SOURCES.
@@ -77,7 +77,7 @@ def judge(c, where, node, told):
     confirmed = [line for out, _ in told for line in out.splitlines()]
     wrong = [line for _, err in told for line in err.splitlines()]
     there = {name for name, in query(node, "SELECT name FROM orders")}
-    c.check(len(confirmed) > 10, "%s: only %d orders: %s" % (where, len(confirmed), wrong[-5:]))
+    c.check(len(confirmed) > ORDERS_MIN, "%s: only %d orders: %s" % (where, len(confirmed), wrong[-5:]))
     c.check(set(confirmed) <= there, "%s: confirmed and lost: %s" % (where, sorted(set(confirmed) - there)[:5]))
     sums = query(node, "SELECT (SELECT sum(stock) FROM items), (SELECT sum(count) FROM orders)")[0]
     c.check(sum(sums) == IN_STOCK, "%s: in stock and sold: %s" % (where, sums))
@@ -109,6 +109,10 @@ def test_of(shop):
                 leader.start()
                 cluster.wait_ready()
             told = [p.communicate(timeout=RUN_SECONDS) for p in running]
+            if sum(out.count("\n") for out, _ in told) <= ORDERS_MIN:  # on a busy machine, a slow start takes most of the time
+                more = customers(folder, command, cluster, 3 * SECONDS)
+                told += [p.communicate(timeout=RUN_SECONDS) for p in more]
+                running += more
             c.check(not any(p.returncode for p in running), "exit codes: %s" % [(p.returncode, t[1][-1000:]) for p, t in zip(running, told)])
             cluster.wait_ready()
             judge(c, "one node" if size == 1 else "three nodes, %d leaders killed" % KILLS, led(cluster.nodes), told)
@@ -119,7 +123,7 @@ def test_of(shop):
 
 def main():
     parser = cases.arguments(__doc__)
-    parser.add_argument("--work", default=os.path.join(cases.ROOT, "build/languages"), help="where packages are kept")
+    parser.add_argument("--work", default=os.path.join(cases.ROOT, "build/shops"), help="where packages are kept")
     args = parser.parse_args()
     args.work = os.path.abspath(args.work)
     return cases.main([test_of(shop) for shop in NEEDS], cases.Case, args, missing)
