@@ -23,6 +23,10 @@ static const hint codes[ERROR_CODE_COUNT] = {
                 .text = "choose another name: GET /databases lists those in use",
                 .for_tools = "choose another name (see rqctl database list). To get a new token for its owner, run "
                              "rqctl token create" },
+        [ERROR_WRITE_IN_QUERY] = {
+                .text = "send writes to /db/execute or /db/request. /db/query, past states and read-only transactions "
+                        "only read",
+                .for_tools = "" },
 };
 
 /* For causes that share a code. The pattern is a glob that ignores case, and the first match wins.
@@ -65,9 +69,6 @@ static const hint messages[] = {
 
         { "not enough args to execute query*", "put the values after the statement: [[\"SELECT ?\", 1]]",
           "set the values with .parameter set" },
-        { "attempt to change database via query operation",
-          "send writes to /db/execute or /db/request. /db/query, past states and read-only transactions only read",
-          "" },
         { "no such table: information_schema.*", "SQLite's catalog is sqlite_schema and pragma_table_info('TABLE')",
           NULL },
         { "* is not available in a write: its * may differ between nodes",
@@ -122,7 +123,7 @@ static const char *text_of(const hint *h, hint_reader reader) {
         return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
-const char *hint_for_message(rq_bytes message, hint_reader reader) {
+static const char *hint_for_message(rq_bytes message, hint_reader reader) {
         char text[MESSAGE_BYTES_MAX];
         if (message.size == 0)
                 return NULL;

@@ -14,8 +14,6 @@ typedef enum hint_reader { HINT_FOR_HTTP, HINT_FOR_TOOLS } hint_reader;
 
 /* For a refusal or a SQL error, whose message may still have JSON's escapes. NULL: there is none. */
 const char *hint_for_error(error_code code, rq_bytes message, hint_reader reader);
-/* The same without a code. */
-const char *hint_for_message(rq_bytes message, hint_reader reader);
 
 /* For a statement that other databases have and SQLite lacks. NULL: it is no such statement. */
 const char *hint_for_statement(rq_bytes sql, hint_reader reader);

@@ -88,7 +88,8 @@ void advice_on_table(session *s, const char *table) {
 
 void advice_on_statement(session *s, rq_bytes error, rq_bytes sql, char ret_table[static ADVICE_TABLE_BYTES]) {
         static const char missing[] = "no such table: ";
-        const char *hint = hint_for_statement(sql, HINT_FOR_TOOLS) ?: hint_for_message(error, HINT_FOR_TOOLS);
+        const char *hint = hint_for_statement(sql, HINT_FOR_TOOLS)
+                                   ?: hint_for_error(ERROR_NONE, error, HINT_FOR_TOOLS);
         const size_t size = strlen(missing);
         if (hint == NULL && error.size > size && error.size - size < ADVICE_TABLE_BYTES &&
             memcmp(error.data, missing, size) == 0)
