@@ -62,31 +62,20 @@ bool database_request_check(http_conn *conn, const endpoint *e, const params *p)
         return false;
 }
 
-/* Without the final slash, a client replaces or extends the name: /databases/v2/pipeline, /databases/shopdb/query */
-static bool may_lack_slash(rq_bytes name) {
-        static const char *const ends[] = { "db", "v1", "v2", "v3", "v3-protobuf" };
-        for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
-                const size_t size = strlen(ends[i]);
-                if (name.size >= size && memcmp(name.data + name.size - size, ends[i], size) == 0)
-                        return true;
-        }
-        return false;
-}
-
 void database_request_refuse_path(http_conn *conn, const params *p, rq_bytes path) {
-#define BELOW_BASE "no such path below a database's base URL. "
-#define SQL_PATHS  "SQL goes to /db/query, /db/execute or /db/request, after /databases/NAME for a named database"
         const bool has_prefix = path.size > 1 && memmem(path.data + 1, path.size - 1, "/db/", 4) != NULL;
         reason_add(conn, has_prefix && p->base_bytes == 0
                                  ? "no such path. A database's base URL is /databases/NAME/, as in "
                                    "/databases/NAME/db/query"
-                                 : "no such path. " SQL_PATHS);
-        if (p->base_bytes > 0 && may_lack_slash(p->database_name))
+                                 : "no such path. SQL goes to /db/query, /db/execute or /db/request, after "
+                                   "/databases/NAME for a named database");
+        if (p->base_bytes == 0)
+                http_refuse(conn, 404, ERROR_NOT_FOUND, "");
+        else /* without the final slash, a client replaces or extends the name: /databases/v2/pipeline */
                 http_refuse_with(conn,
                                  (http_head) { .status = 404, .error = ERROR_NOT_FOUND, .content_type = LIBSQL_TEXT },
-                                 BELOW_BASE "A base URL is /databases/NAME/, with the final slash");
-        else
-                http_refuse(conn, 404, ERROR_NOT_FOUND, p->base_bytes > 0 ? BELOW_BASE SQL_PATHS : "");
+                                 "no such path below a database's base URL. A base URL is /databases/NAME/, with the "
+                                 "final slash");
 }
 
 const char *database_request_name(const exchange *ex) {

@@ -24,6 +24,7 @@ def pipeline(*statements):
     return {"requests": [*({"type": "execute", "stmt": {"sql": sql}} for sql in statements), {"type": "close"}]}
 
 
+NO_PATH = "no such path below a database's base URL. A base URL is /databases/NAME/, with the final slash\n"
 # Who, the request, its statement or JSON body; the status, the whole body (None: any), words of X-Rq-Reason (None: no header).
 REQUESTS = [
     ("admin", "POST /db/query", "SELECT * FROM orders", 200, NO_TABLE, "went to the default database"),
@@ -52,10 +53,8 @@ REQUESTS = [
     ("owner", "POST /databases/shop/db/query", [], 400, None, "at least one statement"),
     ("owner", "POST /databases/shop/db/execute", "INSERT INTO orders VALUES(sqlite_version())", 200, None, "pass the value as a parameter"),
     ("owner", "GET /query", None, 404, "", "/db/query"),
-    ("owner", "POST /databases/shop/query", "SELECT 1", 404, "no such path below a database's base URL. SQL goes to /db/query, /db/execute or "
-     "/db/request, after /databases/NAME for a named database\n", "/db/query"),
-    ("owner", "POST /databases/v2/pipeline", None, 404,
-     "no such path below a database's base URL. A base URL is /databases/NAME/, with the final slash\n", "no such path"),
+    ("owner", "POST /databases/shop/query", "SELECT 1", 404, NO_PATH, "/db/query"),
+    ("owner", "POST /databases/v2/pipeline", None, 404, NO_PATH, "no such path"),
     ("owner", "POST /databases/shop/db/query", "DELETE FROM orders", 200, None, "/db/execute"),
     ("owner", "POST /databases/shop/db/execute", "grant select on orders to bob", 200,
      '{"results":[{"error":"near \\"grant\\": syntax error","code":"SQLITE_ERROR"}]}', "grant ROLE PRIVILEGE"),
