@@ -29,7 +29,7 @@ static const struct { body_kind body; const char *cause, *remedy; } denials[] = 
         [DENIAL_TOKEN_FORM]     = { BODY_ALL, "the token is truncated or mistyped",
                                     "Copy it again: it has 42 characters, or 84 if it is from version 0.5" },
         [DENIAL_TOKEN]          = { BODY_ALL, "the token is unknown, mistyped or revoked",
-                                    "Look for its id in rqctl token list, or create another one" },
+                                    "An administrator can look for its id in rqctl token list, or create one" },
         [DENIAL_DISABLED]       = { BODY_ALL, "access control is disabled, so no token or JWT is valid",
                                     "Run rqctl access enable, or log in as a user of the -auth file" },
         [DENIAL_JWT_SIZE]       = { BODY_ALL, "the JWT is longer than 4000 bytes", "Issue it with fewer claims" },

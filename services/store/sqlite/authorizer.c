@@ -278,15 +278,15 @@ static int on_savepoint(authorizer *a, const char *word, const char *name) {
 /* Whether a statement reads a page number, sqlite_schema.rootpage (hazard 11). Statements that
  * store something, or could fail by it, read NULL instead. That also holds when SQLite itself
  * prepares a statement anew. SQLite needs the real number only to drop a table. Then it uses an
- * UPDATE of this column, which nobody else can do. */
+ * UPDATE of this column, which nobody else can do. A local statement sees it, since dbstat finds the tables by it. */
 static bool is_page_number(authorizer *a, int action, const char *table, const char *column) {
         const bool is_it = (action == SQLITE_READ || action == SQLITE_UPDATE) && column != NULL &&
                            strcasecmp(column, "rootpage") == 0 && is_schema_table(table);
         const bool is_own = a->moves_page;
         a->moves_page = is_it && action == SQLITE_UPDATE;
         a->seen.reads_page |= is_it;
-        return is_it && action == SQLITE_READ && !is_own && !a->shows_pages && a->rules == STATEMENTS_WRITER &&
-               a->level >= SQL_RULES_0_2;
+        return is_it && action == SQLITE_READ && !is_own && !a->shows_pages && !a->allows_local &&
+               a->rules == STATEMENTS_WRITER && a->level >= SQL_RULES_0_2;
 }
 
 /* SQLite's estimates depend on what was dropped. And whenever it parses a CREATE INDEX, it raises its estimate of a

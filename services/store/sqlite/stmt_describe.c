@@ -38,6 +38,8 @@ rq_err stmt_describe(statements *s, rq_bytes sql, json_writer *w) {
                 return RQ_OK;
         }
         rq_err r = statements_prepare(s, sql, &st, &rest);
+        if (r >= 0 && st.problem != NULL && st.needs_local)
+                r = statements_prepare_local(s, sql, &st, &rest);
         if (r < 0)
                 return r;
         if (st.problem != NULL && (st.code != SQLITE_AUTH || st.denied)) {

@@ -52,6 +52,7 @@ REQUESTS = [
     ("owner", "POST /databases/shop/db/query", "SELECT ?", 200, None, "values after the statement"),
     ("owner", "POST /databases/shop/db/query", [], 400, None, "at least one statement"),
     ("owner", "POST /databases/shop/db/execute", "INSERT INTO orders VALUES(sqlite_version())", 200, None, "pass the value as a parameter"),
+    ("owner", "POST /databases/shop/db/execute", "INSERT INTO orders SELECT pgno FROM dbstat", 200, None, "in a separate request"),
     ("owner", "GET /query", None, 404, "", "/db/query"),
     ("owner", "POST /databases/shop/query", "SELECT 1", 404, NO_PATH, "/db/query"),
     ("owner", "POST /databases/v2/pipeline", None, 404, NO_PATH, "no such path"),

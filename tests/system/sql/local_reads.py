@@ -11,7 +11,7 @@ from cluster_nodes import PATIENT, led, wait_for
 from http_api.base_urls import Base, create, started
 
 WRITE = "INSERT INTO t(v) VALUES(random())"
-DBSTAT = "SELECT count(*) > 0 FROM dbstat"
+DBSTAT = "SELECT DISTINCT name FROM dbstat WHERE name NOT LIKE 'sqlite%' ORDER BY 1"
 FAILING = "SELECT abs(-9223372036854775807 - (file != '')) FROM pragma_database_list"
 READS = ["SELECT sqlite_version()", "SELECT sqlite_source_id(), fts5_source_id()", "SELECT sqlite_compileoption_get(0), sqlite_compileoption_used('THREADSAFE')",
          "SELECT subtype(json('1'))", "SELECT page_size FROM pragma_page_size", "SELECT name FROM pragma_database_list LIMIT 1",
@@ -51,8 +51,11 @@ def every_place(c: cases.Case) -> None:
             c.check("error" in send([WRITE, sql])[1], f"{name} refuses {sql}")
     stream = b.pipeline("BEGIN IMMEDIATE", READS[0], WRITE, DBSTAT, "COMMIT", close=True).body
     c.check(b'"error"' not in stream, f"on a stream: {stream}")
-    temporary = ["CREATE TEMP TABLE x AS SELECT sqlite_version(), count(*) FROM dbstat", "SELECT count(*) FROM x"]
+    temporary = ["CREATE TEMP TABLE x AS SELECT sqlite_version(), name FROM dbstat", "SELECT count(*) > 0 FROM x WHERE name = 't'"]
     c.check(in_session(b, temporary)[1].get("values") == results(b, branch, temporary)[1].get("values") == [[1]], "in a temporary table")
+    baton = json.loads(b.pipeline("BEGIN", WRITE).body)["baton"]
+    described = b.json("POST", "/v2/pipeline", {"baton": baton, "requests": [*({"type": "describe", "sql": sql} for sql in [*READS, DBSTAT]), {"type": "close"}]})
+    c.check(all(r["type"] == "ok" and r["response"]["result"]["cols"] for r in described["results"][:-1]), f"drivers describe first: {described}")
 
 
 def errors(found: list[dict]) -> list[bool]:
