@@ -21,6 +21,7 @@
 #include "request/audit.h"
 #include "request/parsing.h"
 #include "request/permit.h"
+#include "request/reasons.h"
 #include "request/shares.h"
 #include "request/tally.h"
 #include "request/warnings.h"
@@ -72,6 +73,7 @@ struct load {
         rq_buf data, flying;  /* not sent yet; sent */
         uint64_t database;
         load_limit limit;
+        char too_full[LOAD_LIMIT_PROBLEM_BYTES]; /* why the limit refuses it, once that is known; else "" */
         audit_load *audit;    /* NULL unless it is the SQL of an audited role */
         uint64_t group, bytes;
         uint64_t expected;    /* of all pieces, as far as the first one can tell; 0: not known */
@@ -164,9 +166,12 @@ static void fail(load *l, unsigned status, error_code error, const char *text) {
 static void fail_invalid(load *l, const char *text) { fail(l, 400, ERROR_INVALID_REQUEST, text); }
 static void fail_busy(load *l, const char *text) { fail(l, 503, ERROR_OVERLOADED, text); }
 
-static void fail_full(load *l, const char *problem) {
+static void fail_full(load *l) {
         char text[LOAD_LIMIT_PROBLEM_BYTES + 64];
-        (void) snprintf(text, sizeof text, "%.48s: %s", nothing_done(l), problem);
+        (void) snprintf(text, sizeof text, "%.48s: %s", nothing_done(l), l->too_full);
+        if (l->client != NULL && load_limit_needs_trial(&l->limit))
+                reason_add(l->client->conn, "above the limit, a load must need no further page, and none of its "
+                                            "statements may fail. /db/execute shows a statement's error");
         fail(l, 507, ERROR_DATABASE_FULL, text);
 }
 
@@ -240,7 +245,7 @@ static rq_err send_chunk(exchange *chunk, ipc_link *link, uint64_t timeout_us) {
                 .abort = l->aborting,
                 .chunk = { .group = l->group,
                            .number = l->number,
-                           .text = kind_of(l) == LOAD_TEXT,
+                           .text = kind_of(l) == LOAD_TEXT || l->too_full[0] != '\0',
                            .incarnation = l->gw->incarnation,
                            .request_id = chunk->id },
         };
@@ -268,7 +273,7 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
         exchange *ex = exchange_open_internal(l->gw, patience_us);
         if (ex == NULL)
                 return RQ_ENOMEM;
-        const bool needs_trial = !l->aborting && load_limit_needs_trial(&l->limit);
+        const bool needs_trial = l->too_full[0] == '\0' && !l->aborting && load_limit_needs_trial(&l->limit);
         if (needs_trial && statement_put(&ex->op->statements, rq_buf_bytes(&l->flying)) < 0) {
                 exchange_free(ex);
                 return RQ_ENOMEM;
@@ -287,13 +292,31 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
         return RQ_OK;
 }
 
+static void on_sent(exchange *ex, unsigned status, rq_bytes result);
+
+/* A retry must not be told that nothing was loaded. So if its key may be known, a load without statements asks for the
+ * first result. The store refuses that one, and doesn't keep its key. */
+static void refuse_for_size(load *l) {
+        if (l->key.size == 0 || l->number > 0 || l->client == NULL || l->client->op->attempt == 1) {
+                fail_full(l);
+                return;
+        }
+        l->flying.size = 0;
+        l->last_sent = true;
+        l->bytes = 1;
+        l->crc = rq_crc32c(0, " ", 1);
+        if (rq_buf_append_text(&l->flying, " ") < 0 || send_piece(l, on_sent, PIECE_PATIENCE_US) < 0)
+                fail_busy(l, "too many requests are under way");
+}
+
 /* If the chunk may be in the log, the store has a load that is to end, even if this was the first chunk. Only the last
  * chunk commits: after any other, the load as a whole is known to have failed. */
 static void on_failed(load *l, unsigned status, error_code error, const char *text) {
         char words[FAILURE_TEXT_BYTES + 64];
         const bool may_be_there = error == ERROR_OUTCOME_UNKNOWN || error == ERROR_RESULT_LOST;
         if (error == ERROR_DATABASE_FULL) {
-                fail_full(l, SIZE_LIMIT_EXCEEDED_TEXT);
+                (void) snprintf(l->too_full, sizeof l->too_full, SIZE_LIMIT_EXCEEDED_TEXT);
+                refuse_for_size(l);
                 return;
         }
         if (l->last_sent && (may_be_there || l->number == 0)) {
@@ -309,8 +332,13 @@ static void on_failed(load *l, unsigned status, error_code error, const char *te
 
 static void on_answer(load *l, char kind, error_code error, rq_bytes rest) {
         char text[FAILURE_TEXT_BYTES];
+        const bool has_asked = l->too_full[0] != '\0'; /* refuse_for_size() */
+        if (has_asked && kind == LOAD_BAD) {
+                fail_full(l);
+                return;
+        }
         if (kind == LOAD_RAN) {
-                if (l->last_sent || l->client == NULL)
+                if ((l->last_sent && !has_asked) || l->client == NULL)
                         succeed(l, rest);
                 else if (rq_buf_append_bytes(&l->known, rest) < 0)
                         fail_busy(l, "out of memory, nothing was loaded");
@@ -519,7 +547,6 @@ static bool next_is_last(const load *l) {
 
 /* Counts the next chunk against the size limit. False: the load has failed. */
 static bool fits_limit(load *l) {
-        char problem[LOAD_LIMIT_PROBLEM_BYTES];
         if (kind_of(l) == LOAD_DATABASE) {
                 load_limit_take_file(&l->limit, l->bytes, rq_buf_bytes(&l->data), l->expected);
         } else if (l->table != NULL) {
@@ -528,9 +555,9 @@ static bool fits_limit(load *l) {
                 fail_busy(l, "out of memory, nothing was loaded");
                 return false;
         }
-        if (!load_limit_refuses(&l->limit, problem))
+        if (!load_limit_refuses(&l->limit, l->too_full))
                 return true;
-        fail_full(l, problem);
+        refuse_for_size(l);
         return false;
 }
 

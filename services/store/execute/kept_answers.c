@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/checksum.h"
+#include "sqlite/connection.h"
 
 enum {
         PLACE_BITS    = 11,
@@ -219,6 +220,12 @@ int kept_answers_keep(kept_answers *k, sqlite3 *db, rq_bytes key, const kept_tim
         code = keep(k, db, key, time, answer);
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, enforced, NULL);
         return code;
+}
+
+uint64_t kept_answers_estimate_bytes(sqlite3 *db) {
+        const int kib = connection_get_number(db, "SELECT min(total(2 * length(key) + ifnull(length(answer), 0) + 48) "
+                                                  "/ 512, 2e9) FROM main." KEPT_ANSWERS_TABLE);
+        return kib > 0 ? (uint64_t) kib * 1024 : 0;
 }
 
 void kept_answers_done(kept_answers *k) {

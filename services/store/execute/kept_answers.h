@@ -55,4 +55,7 @@ enum { KEPT_ORDER_US = 2048 };
  * Returns SQLite's code. */
 int kept_answers_keep(kept_answers *k, sqlite3 *db, rq_bytes key, const kept_time *time, rq_bytes answer);
 
+/* At least the bytes of the table's pages, if they are half full. It reads the whole table. Any connection. */
+uint64_t kept_answers_estimate_bytes(sqlite3 *db);
+
 #endif

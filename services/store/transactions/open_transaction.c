@@ -524,11 +524,20 @@ transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request
         return r < 0 ? break_off(t, "out of memory: nothing was done") : TRANSACTION_OVER;
 }
 
-size_verdict open_transaction_trial(open_transaction *t, const Rq__Request *query, const atomic_bool *stop) {
+/* Idempotency records come and go, and no trial sees them, so they don't count as data. */
+static bool data_exceeds(sqlite3 *db, uint64_t pages, uint64_t page_bytes, uint64_t bytes_max) {
+        const uint32_t free_pages = (uint32_t) connection_get_number(db, "PRAGMA freelist_count");
+        const uint64_t used_bytes = (pages - free_pages) * page_bytes;
+        return used_bytes > bytes_max && used_bytes - bytes_max > kept_answers_estimate_bytes(db);
+}
+
+size_verdict open_transaction_trial(open_transaction *t, const Rq__Request *query, uint64_t data_bytes_max,
+                                    const atomic_bool *stop) {
         entry_context *c = &t->context;
         const uint64_t pages = (uint32_t) connection_get_number(c->db, "PRAGMA page_count"),
                        page_bytes = (uint32_t) connection_get_number(c->db, "PRAGMA page_size");
         const int schema = connection_get_number(c->db, "PRAGMA schema_version");
+        const bool must_be_void = data_exceeds(c->db, pages, page_bytes, data_bytes_max);
         entry_trial trial = {0};
         open_transaction_advance_clock(t, query);
         const record_header header = { .index = t->index + 1, .clock_us = t->clock_us, .seed = t->seed,
@@ -546,7 +555,7 @@ size_verdict open_transaction_trial(open_transaction *t, const Rq__Request *quer
                              connection_get_number(c->db, "PRAGMA schema_version") == schema;
         t->suspect |= !entry_forbid_growth(c, false) || view_failure(t->view) < 0;
         open_transaction_roll_back(t);
-        return (size_verdict) { .fits = fits && !t->suspect && !atomic_load(stop), .is_void = is_void,
+        return (size_verdict) { .passes = fits && (is_void || !must_be_void) && !t->suspect && !atomic_load(stop),
                                 .file_bytes = pages * page_bytes };
 }
 

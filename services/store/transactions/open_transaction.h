@@ -57,13 +57,15 @@ transaction_outcome open_transaction_run(open_transaction *t, const Rq__Request 
  * empty if it needs none. */
 transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request *query, const atomic_bool *stop);
 typedef struct size_verdict {
-        bool fits;           /* the entry has needed no further page */
-        bool is_void;        /* nor can it elsewhere: it writes no rows, and has left the schema as it was */
+        bool passes;
         uint64_t file_bytes; /* of the database, with its free pages */
 } size_verdict;
 
-/* Instead, after open_transaction_begin(): runs query->trial_entry, and rolls back. */
-size_verdict open_transaction_trial(open_transaction *t, const Rq__Request *query, const atomic_bool *stop);
+/* Instead, after open_transaction_begin(): runs query->trial_entry, and rolls back. It passes if it has needed no
+ * further page. If the data has more than data_bytes_max, it must also be certain to need none elsewhere: it writes no
+ * rows, and has left the schema as it was. */
+size_verdict open_transaction_trial(open_transaction *t, const Rq__Request *query, uint64_t data_bytes_max,
+                                    const atomic_bool *stop);
 
 /* As open_transaction_run(), without waiting. False: the step was abandoned, and has no effect. If it was the first
  * one, roll the transaction back. */

@@ -451,11 +451,13 @@ static step_outcome run_once(transactions *t, const Rq__Request *query, const at
 
 /* A write that has passed its trial can still grow the file: another node's write may come between, and random() and
  * the clock differ. Once that has added 1 MiB and a sixteenth, only void writes pass. */
-static bool admits(transactions *t, size_verdict verdict) {
-        uint64_t base = atomic_load(&t->trial_base_bytes);
+static bool passes_trial(transactions *t, open_transaction *in, const Rq__Request *query, const atomic_bool *stop) {
+        const uint64_t base = atomic_load(&t->trial_base_bytes);
+        const size_verdict verdict =
+                open_transaction_trial(in, query, base == 0 ? UINT64_MAX : base + base / 16 + 1024 * 1024, stop);
         if (base == 0 || verdict.file_bytes < base)
-                atomic_store(&t->trial_base_bytes, base = verdict.file_bytes);
-        return verdict.fits && (verdict.is_void || verdict.file_bytes <= base + base / 16 + 1024 * 1024);
+                atomic_store(&t->trial_base_bytes, verdict.file_bytes);
+        return verdict.passes;
 }
 
 void transactions_reset_trials(transactions *t) {
@@ -467,8 +469,7 @@ static step_outcome run_trial(transactions *t, const Rq__Request *query, const a
                 result->problem = "the trial can't begin now, try again";
                 return STEP_REFUSED;
         }
-        result->status.transaction = admits(t, open_transaction_trial(result->in, query, stop)) ? TX_PREPARED
-                                                                                                : TX_ABORTED;
+        result->status.transaction = passes_trial(t, result->in, query, stop) ? TX_PREPARED : TX_ABORTED;
         result->answer = rq_bytes_text("{\"results\":[]");
         return STEP_ENDED;
 }

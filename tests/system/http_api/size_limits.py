@@ -185,6 +185,35 @@ def queued_writes_and_loads_cannot_grow_a_database(c: cases.Case) -> None:
     c.check(b.values("PRAGMA page_count") == pages, "no load has run")
 
 
+def a_retried_load_gets_its_result(c: cases.Case) -> None:
+    b = made(started(c), "shop")
+    row = "INSERT INTO t(v) VALUES('%s');\n" % VALUE
+    b.execute(BLOBS % 30)
+    files = {"file": ("/db/load", b.ask("GET", "/db/backup").body), "SQL": ("/db/load", row * 15), "two chunks": ("/db/load", row * 150),
+             "CSV": ("/db/load?table=t", "v\n" + VALUE * 5)}
+    first = {key: b.ask("POST", *load, Idempotency_Key=key).body for key, load in files.items()}
+    Base(b.node).json("PUT", "/databases/shop/size-limit", {"size_limit": LIMIT})
+    wait_until_full(b)
+    before = count(b)
+    for key, load in files.items():
+        again = b.ask("POST", *load, Idempotency_Key=key)
+        c.check(again.status == 200 and again.body == first[key], f"{key}: {again.body}, not {first[key]}")
+        c.check(refusal(b.ask("POST", *load, Idempotency_Key="new " + key)) == FULL, f"{key} with a new key")
+    c.check(count(b) == before, "nothing was loaded again")
+    Base(b.node).json("PUT", "/databases/shop/size-limit", {"size_limit": 0})
+    wait_until_full(b, False)
+    c.check(b.ask("POST", *files["SQL"], Idempotency_Key="new SQL").status == 200 and count(b) == before + 15, "a refusal has not used up its key")
+
+
+def idempotency_records_stop_no_update(c: cases.Case) -> None:
+    b = made(started(c), "shop", size_limit=LIMIT)
+    b.execute(BLOBS % 30)
+    wait_until_full(b)
+    texts = ["UPDATE who SET name = name", "SELECT printf('%.50000c', 'x')"]
+    seen = {b.ask("POST", "/db/request", texts, Idempotency_Key=str(i)).status for i in range(60)}
+    c.check(seen == {200}, f"3 MB of records: {seen}")
+
+
 def writes_that_fit_cannot_grow_a_database(c: cases.Case) -> None:
     b = made(started(c), "shop", size_limit=LIMIT)
     b.execute(BLOBS % 60, "DELETE FROM t WHERE id > 40")
@@ -280,6 +309,7 @@ def branches_are_bounded(c: cases.Case) -> None:
 
 
 TESTS = [an_unfinished_trial_can_be_retried, writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, queued_writes_and_loads_cannot_grow_a_database,
+         a_retried_load_gets_its_result, idempotency_records_stop_no_update,
          trials_respect_the_write_lock, trials_leave_room_for_neighbors,
          branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
