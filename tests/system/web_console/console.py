@@ -212,8 +212,9 @@ def data_in_and_out(c):
     with open(path, "w", encoding="utf-8") as f:
         f.write("code;price\n7;3,50\n8;1,25\n")
     b.nth("#load-file").send_keys(path)
-    b.one(".first-rows", "price")
+    detected = b.one(".first-rows", "price")  # it already shows the same numbers
     Select(b.one(".preview select[name=decimal]")).select_by_value("comma")
+    b.wait("the next preview", lambda: b.one(".first-rows", "price") != detected)
     b.one(".first-rows td.float", "3.5")
     Select(b.one(".first-rows select")).select_by_value("TEXT")
     b.one(".first-rows td.text", "7")
