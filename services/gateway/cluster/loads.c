@@ -292,7 +292,25 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
         return RQ_OK;
 }
 
-static void on_sent(exchange *ex, unsigned status, rq_bytes result);
+/* Only a first result that has arrived whole is a success: the question itself has loaded nothing. */
+static void on_key_answered(exchange *ex, unsigned status, rq_bytes result) {
+        load *l = load_of(ex);
+        const bool is_whole = status == 200 && !ex->op->result_cut && result.size > 0;
+        const bool is_new = is_whole && result.data[0] == LOAD_BAD,
+                   is_known = is_whole && result.data[0] == LOAD_RAN && l->client != NULL &&
+                              rq_buf_append(&l->known, result.data + 1, result.size - 1) >= 0;
+        l->first_request = ex->op->done_status.first_request;
+        set_load(ex, NULL);
+        exchange_free(ex);
+        l->sent = NULL;
+        if (is_known)
+                pump(l);
+        else if (is_new)
+                fail_full(l);
+        else
+                fail(l, 503, ERROR_UNAVAILABLE, "the size limit refuses this load, and the check for an earlier one "
+                                                "with its key did not finish: try again with the same key");
+}
 
 /* A retry must not be told that nothing was loaded. So if its key may be known, a load without statements asks for the
  * first result. The store refuses that one, and doesn't keep its key. */
@@ -305,7 +323,7 @@ static void refuse_for_size(load *l) {
         l->last_sent = true;
         l->bytes = 1;
         l->crc = rq_crc32c(0, " ", 1);
-        if (rq_buf_append_text(&l->flying, " ") < 0 || send_piece(l, on_sent, PIECE_PATIENCE_US) < 0)
+        if (rq_buf_append_text(&l->flying, " ") < 0 || send_piece(l, on_key_answered, PIECE_PATIENCE_US) < 0)
                 fail_busy(l, "too many requests are under way");
 }
 
@@ -332,13 +350,8 @@ static void on_failed(load *l, unsigned status, error_code error, const char *te
 
 static void on_answer(load *l, char kind, error_code error, rq_bytes rest) {
         char text[FAILURE_TEXT_BYTES];
-        const bool has_asked = l->too_full[0] != '\0'; /* refuse_for_size() */
-        if (has_asked && kind == LOAD_BAD) {
-                fail_full(l);
-                return;
-        }
         if (kind == LOAD_RAN) {
-                if ((l->last_sent && !has_asked) || l->client == NULL)
+                if (l->last_sent || l->client == NULL)
                         succeed(l, rest);
                 else if (rq_buf_append_bytes(&l->known, rest) < 0)
                         fail_busy(l, "out of memory, nothing was loaded");

@@ -15,7 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import rqproxy
-from cluster_nodes import document, processes, signal_all, wait_for
+from cluster_nodes import PATIENT, document, led, processes, signal_all, wait_for
 from http_api.base_urls import READ, Base, refusal, started
 from http_api.lifecycle import BLOBS, made
 from rqnode import Node
@@ -205,6 +205,28 @@ def a_retried_load_gets_its_result(c: cases.Case) -> None:
     c.check(b.ask("POST", *files["SQL"], Idempotency_Key="new SQL").status == 200 and count(b) == before + 15, "a refusal has not used up its key")
 
 
+def trials_and_retries_after_a_failover(c: cases.Case) -> None:
+    nodes = c.started(3, PATIENT)
+    leader = led(nodes)
+    first = made(leader, "shop", size_limit=LIMIT)
+    load = ("POST", "/db/load", BLOBS % 30)
+    result = first.ask(*load, Idempotency_Key="load").body
+    wait_until_full(first)
+    before = count(first)
+    leader.stop()
+    led([node for node in nodes if node is not leader])
+    leader.start()
+    leader.wait_ready(60)
+    for node in nodes:
+        b = Base(node, "shop")
+        wait_until_full(b)
+        c.check(b.ask(*load, Idempotency_Key="load").body == result, "a retried load gets its result")
+        c.check(refusal(b.ask(*load, Idempotency_Key="other")) == refusal(b.ask("POST", "/db/execute?queue", [GROW])) == FULL, "growth is refused")
+        harmless = "UPDATE who SET name = name"
+        c.check(b.ask("POST", "/db/load", harmless).status == b.ask("POST", "/db/execute?queue&wait", [harmless]).status == 200, "what fits is accepted")
+    c.check(count(first) == before, "no row was added")
+
+
 def idempotency_records_stop_no_update(c: cases.Case) -> None:
     b = made(started(c), "shop", size_limit=LIMIT)
     b.execute(BLOBS % 30)
@@ -309,7 +331,7 @@ def branches_are_bounded(c: cases.Case) -> None:
 
 
 TESTS = [an_unfinished_trial_can_be_retried, writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, queued_writes_and_loads_cannot_grow_a_database,
-         a_retried_load_gets_its_result, idempotency_records_stop_no_update,
+         a_retried_load_gets_its_result, trials_and_retries_after_a_failover, idempotency_records_stop_no_update,
          trials_respect_the_write_lock, trials_leave_room_for_neighbors,
          branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
 
