@@ -2,6 +2,9 @@
 """Benchmark of the history: what it costs writes, beside a node without it; an undo; a past state; branches. See README.md."""
 
 import argparse
+import concurrent.futures
+import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -24,6 +27,12 @@ FILL = "INSERT INTO t(n, v) WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i 
 WORKLOADS = {"inserts": lambda chance, rows: ["INSERT INTO t(n, v) VALUES(?, ?)", chance.randrange(rows), "%0100x" % chance.getrandbits(400)],
              "hot rows": lambda chance, rows: ["UPDATE t SET n = n + 1 WHERE id = ?", 1 + chance.randrange(100)],
              "random rows": lambda chance, rows: ["UPDATE t SET n = n + 1 WHERE id = ?", 1 + chance.randrange(rows)]}
+UNDO_SHAPES = {"integer key": "k INTEGER PRIMARY KEY, u TEXT", "TEXT key, UNIQUE": "k TEXT PRIMARY KEY, u TEXT UNIQUE", "no key": "k INTEGER, u TEXT"}
+UNDO_FILL = ("INSERT INTO t WITH RECURSIVE c(i) AS (SELECT %s UNION ALL SELECT i + %s FROM c LIMIT %s) "
+             "SELECT i, 'u' || i, i, hex(randomblob(50)) FROM c")
+# Each mistake, and a later write to every hundredth row or key.
+UNDO_MISTAKES = {"DELETE": ("DELETE FROM t", UNDO_FILL % (100, 100, "%d")),
+                 "UPDATE": ("UPDATE t SET n = 0", "UPDATE t SET n = -1 WHERE rowid %% 100 = 0 AND rowid / 100 <= %d")}
 
 
 def started(args, nodes, history, rows, row_bytes=100):
@@ -108,13 +117,62 @@ def timed(node, method, target, body=None):
     return time.perf_counter() - began, json.loads(answer.body)
 
 
+def store_peak_mib(node):
+    status = pathlib.Path("/proc/%d/status" % node.find("rq-store")[0].pid).read_text(encoding="ascii")
+    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) / 1024
+
+
+def longest_write(node, table, first, stop):
+    """Inserts new rows, one at a time. Returns the seconds that the slowest took."""
+    longest = 0
+    with contextlib.closing(node.client(600.0)) as client:
+        for number in itertools.count(first):
+            began = time.perf_counter()
+            execute(node, "INSERT INTO %s VALUES(%d, 'u%d', 0, 'later')" % (table, number, number), params="timeout=10m", timeout=600, client=client)
+            longest = max(longest, time.perf_counter() - began)
+            if stop.wait(0.005):
+                return longest
+
+
+def one_undo(args, nodes, rqd, columns, mistake, has_later_writes):
+    """On a new node. Returns the seconds of the undo, those of the longest concurrent write, and rq-store's peak memory."""
+    node, stop = Node(rqd, args.dir), threading.Event()
+    nodes.append(node)
+    node.start()
+    node.wait_ready()
+    execute(node, "CREATE TABLE t(%s, n INTEGER, v TEXT)" % columns, "CREATE TABLE other(k, u, n, v)")
+    for done in range(0, args.undo_rows, 200000):
+        timed(node, "POST", "/db/execute?timeout=10m", [UNDO_FILL % (done + 1, 1, min(args.undo_rows - done, 200000))])
+    wrong, later = UNDO_MISTAKES[mistake]
+    index = timed(node, "POST", "/db/execute?raft_index&timeout=10m", [wrong])[1]["raft_index"]
+    if has_later_writes:
+        timed(node, "POST", "/db/execute?timeout=10m", [later % (args.undo_rows // 100)])
+    ask(node, "POST", "/snapshot", timeout=600)
+    node.reset_peak()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        pause = pool.submit(longest_write, node, "t" if has_later_writes else "other", args.undo_rows + 1, stop)
+        try:
+            took, answer = timed(node, "POST", "/db/undo?timeout=10m&from=%d" % index)
+        finally:
+            stop.set()
+    assert answer["results"][0]["rows_affected"] >= args.undo_rows - has_later_writes * (args.undo_rows // 100), answer["results"][0]
+    measured = took, pause.result(), store_peak_mib(node)
+    node.kill_tree()
+    nodes.pop().remove()
+    return measured
+
+
 def undo(args, nodes):
-    node = started(args, nodes, True, 1000000)
-    index = timed(node, "POST", "/db/execute?raft_index&timeout=10m", ["DELETE FROM t"])[1]["raft_index"]
-    before = node.cpu_seconds_exact()
-    found, _ = timed(node, "GET", "/db/undo")
-    took, answer = timed(node, "POST", "/db/undo?timeout=10m&from=%d" % index)
-    print("%d rows: found in %.1f s, taken back in %.1f s; %.1f s of CPU" % (answer["results"][0]["rows_affected"], found, took, node.cpu_seconds_exact() - before))
+    builds = [args.rqd, args.peer] if args.peer else [args.rqd]
+    print("undo of %d rows, median of %d%s" % (args.undo_rows, args.rounds, ": ours / the peer's = ratio" if args.peer else ""))
+    for (shape, columns), mistake, has_later_writes in itertools.product(UNDO_SHAPES.items(), UNDO_MISTAKES, (False, True)):
+        runs = [[one_undo(args, nodes, rqd, columns, mistake, has_later_writes) for rqd in builds] for _ in range(args.rounds)]
+        cells = []
+        for which, (name, unit) in enumerate((("time", "s"), ("longest pause", "s"), ("peak memory", "MiB"))):
+            medians = [statistics.median(run[which] for run in of_build) for of_build in zip(*runs)]
+            ratio = " = %.2f" % (medians[0] / medians[1]) if args.peer else ""
+            cells.append("%s %s %s%s" % (name, " / ".join("%5.*f" % (2 if unit == "s" else 0, median) for median in medians), unit, ratio))
+        print("%-16s %-6s %-12s  %s" % (shape, mistake, "later writes" * has_later_writes, "   ".join(cells)), flush=True)
 
 
 def past(args, nodes):
@@ -157,9 +215,11 @@ CASES = [costs, instructions, undo, past, branches]
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
+    parser.add_argument("--peer", help="the rqd of another build, with which the case undo compares")
     parser.add_argument("--dir", help="parent of the data directories, on a disk that nobody else writes to")
     parser.add_argument("--cases", default=",".join(case.__name__ for case in CASES))
     parser.add_argument("--rows", type=int, default=500000, help="of the table that is written to")
+    parser.add_argument("--undo-rows", type=int, default=1000000, help="that an undo reverts")
     parser.add_argument("--writes", type=int, default=4000, help="of a round")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--megabytes", type=int, default=1024, help="of the database of a past state")
