@@ -140,7 +140,7 @@ def comments_say_who_acts():
 ROOMS = {
     "consensus": ["membership", "compare", "snapshot", "node", "peer", "io", "core", "raft"],
     "store": ["status", "snapshots", "change_readers", "replication", "state", "retention", "requests",
-              "registry", "read", "database", "branches", "transactions", "apply", "load", "execute", "undo_0_3", "undo", "changes", "transfer",
+              "registry", "read", "database", "branches", "transactions", "apply", "load", "undo_released", "undo", "execute", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
     "proxy": ["hrana", "relay", "cluster", "upstream", "state", "core"],
     "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "load", "csv", "json",

@@ -5,7 +5,7 @@
  *   POST /db/branches/ID/apply   makes the changes of a branch in the database
  *
  * For a POST, this node's store writes a plan, which goes through the log as a load. The plan must account for every
- * write before its last chunk, so that chunk is made under the write lock (writers.h), after all earlier writes are
+ * write before its last chunk, so the store decides under the write lock (writers.h), after all earlier writes are
  * applied here. */
 #include <stdio.h>
 
@@ -146,8 +146,9 @@ static bool refused(exchange *ex, const Rq__Changes *m) {
                                 (unsigned long long) r->last_index, (unsigned long long) m->applied_index);
                 status = 400;
         } else if (status == 0 && of_plan && m->outcome < RQ__CHANGES__OUTCOME__PLAN_PART) {
-                (void) snprintf(words, sizeof words, "%s: the schema was changed meanwhile, or rq-store could not "
-                                                     "prepare the changes (see its log), try again", nothing_done(ex));
+                (void) snprintf(words, sizeof words, "%s: a migration or another write came in between, or rq-store "
+                                                     "could not prepare the changes (see its log), try again",
+                                nothing_done(ex));
                 status = 503;
         }
         if (status != 0)
@@ -167,7 +168,6 @@ static rq_err send_ask(exchange *ex, ipc_link *store) {
         m.form = r->form;
         m.max_bytes = PIECES_BYTES;
         m.strict = ex->params.strict;
-        m.feature_level = m.strict ? SQL_RULES_0_5 : ex->gw->node.known ? ex->gw->node.feature_level : 0;
         return change_tables_ask(ex, store, m);
 }
 
@@ -197,6 +197,7 @@ static void take_lock(exchange *ex) {
         }
         if (!writers_take_lock(ex, take_lock))
                 return;
+        writers_prolong_lock(ex);
         ((undo_request *) exchange_own(ex))->form = RQ__CHANGES_READ__FORM__PLAN_FINISH;
         load_flush(ex);
 }
@@ -205,7 +206,9 @@ static void take_lock(exchange *ex) {
 static void take_part(exchange *ex, Rq__Changes__Outcome outcome) {
         undo_request *r = exchange_own(ex);
         if (r->form == RQ__CHANGES_READ__FORM__PLAN_FINISH) {
-                ex->go_on = outcome == RQ__CHANGES__OUTCOME__PLAN_FINISHED ? load_rest : load_flush;
+                ex->go_on = outcome == RQ__CHANGES__OUTCOME__PLAN_FINISHED    ? load_rest
+                            : outcome == RQ__CHANGES__OUTCOME__PLAN_CAUGHT_UP ? load_flush
+                                                                              : load_more;
         } else {
                 r->form = RQ__CHANGES_READ__FORM__PLAN_MORE;
                 ex->go_on = outcome != RQ__CHANGES__OUTCOME__PLAN_CAUGHT_UP ? load_more
@@ -269,17 +272,23 @@ static void end_plan(exchange *ex) {
                 writers_end(ex->gw, ex->params.database, &ex->op->interactive.id, WRITER_ENDED);
 }
 
-/* Version 0.3 would execute the changes by its own rules, which can write to the wrong row. */
-static void begin_plan(exchange *ex, uint64_t first_index, uint64_t last_index) {
-        undo_request *r = exchange_own(ex);
+/* False: the request was refused. Older members can't execute this version's plans. */
+static bool all_are_upgraded(exchange *ex) {
         const node_view *node = &ex->gw->node;
         char words[WORDS_BYTES];
-        if (node->known && node->feature_level < SQL_RULES_0_4) {
-                (void) snprintf(words, sizeof words, "%s: a node of the cluster runs a version before 0.4. Finish the "
-                                                     "upgrade first", nothing_done(ex));
+        (void) snprintf(words, sizeof words, "%s: a node of the cluster runs a version before 0.6. Finish the upgrade "
+                                             "first, or ask that node", nothing_done(ex));
+        if (!node->known)
+                refuse(ex, 503, ERROR_UNAVAILABLE, "this node does not know the versions of the others yet, try again");
+        else if (node->feature_level < SQL_RULES_0_6)
                 refuse(ex, node->feature_level < SQL_RULES_0_3 ? 400 : 503, ERROR_UPGRADE_PENDING, words);
+        return node->known && node->feature_level >= SQL_RULES_0_6;
+}
+
+static void begin_plan(exchange *ex, uint64_t first_index, uint64_t last_index) {
+        undo_request *r = exchange_own(ex);
+        if (!all_are_upgraded(ex))
                 return;
-        }
         r->first_index = first_index;
         r->last_index = last_index;
         r->form = RQ__CHANGES_READ__FORM__PLAN_BEGIN;

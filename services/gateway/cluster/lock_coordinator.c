@@ -52,6 +52,11 @@ static void grant(lock_coordinator *c) {
         rq_timer_set(&c->timer, c->gw->config->turn_us);
 }
 
+static void prolong(lock_coordinator *c) {
+        tell_all(c, PROBE_NUMBER, LOCK_PROLONGED);
+        rq_timer_set(&c->timer, c->gw->config->turn_us);
+}
+
 static bool is_ready(const lock_coordinator *c, uint64_t member) {
         for (uint32_t i = 0; i < c->ready_count; i++)
                 if (c->ready[i] == member)
@@ -140,6 +145,7 @@ static void note_heard(lock_coordinator *c, uint64_t member) {
 }
 
 void lock_coordinator_take(lock_coordinator *c, uint64_t member, const lock_message *message) {
+        const bool is_first = c->count > 0 && rq_uuid_equal(&message->transaction, &c->requests[0].transaction);
         note_heard(c, member);
         if (message->type == LOCK_REQUEST)
                 take_request(c, member, &message->transaction);
@@ -147,9 +153,10 @@ void lock_coordinator_take(lock_coordinator *c, uint64_t member, const lock_mess
                 take_return(c, member, &message->transaction);
         else if (message->type == LOCK_WANTED)
                 recall(c);
-        else if (message->type == LOCK_READY && c->count > 0 &&
-                 rq_uuid_equal(&message->transaction, &c->requests[0].transaction))
+        else if (message->type == LOCK_READY && is_first)
                 count_ready(c, member);
+        else if (message->type == LOCK_PROLONG && is_first && c->granted)
+                prolong(c);
 }
 
 void lock_coordinator_told(lock_coordinator *c, uint64_t number, uint32_t count, uint32_t older) {

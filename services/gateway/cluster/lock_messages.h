@@ -15,10 +15,12 @@ typedef enum lock_message_type {
         LOCK_RETURN     = 3,  /* the transaction has ended, or no longer wants the lock */
         LOCK_ALIVE      = 9,  /* the reply to a probe; since version 0.4 */
         LOCK_WANTED     = 12, /* a write waits; since version 0.6 */
+        LOCK_PROLONG    = 14, /* the holder needs another -transaction-turn-timeout; since version 0.6 */
         /* From the coordinator to all. */
         LOCK_YIELD      = 4,  /* hold back all writes but those of this transaction, and reply when you are ready */
         LOCK_RELEASE    = 5,
         LOCK_PROBE      = 8,  /* every LOCK_TICK_MS while the lock is in use; since version 0.4 */
+        LOCK_PROLONGED  = 15, /* since version 0.6 */
         /* From the coordinator to the transaction's node. */
         LOCK_GRANT      = 6,
         LOCK_LOCAL_ONLY = 7,  /* some member knows no write lock, so it covers only the receiver's own writes */

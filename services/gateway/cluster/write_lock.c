@@ -38,6 +38,7 @@ static void fire(write_lock *lock, lock_event event) {
         if (event != LOCK_ON_REQUEST && event != LOCK_ON_CANCEL)
                 rq_timer_cancel(&lock->state_timer);
         lock->owes_ready &= lock_is_yielded(next);
+        lock->is_prolonged &= next == LOCK_HELD;
 }
 
 bool write_lock_is_held_by(const write_lock *lock, const rq_uuid *transaction) {
@@ -316,6 +317,14 @@ void write_lock_make_brief(write_lock *lock) {
         rq_timer_set(&lock->state_timer, write_lock_brief_us(lock->gw));
 }
 
+void write_lock_prolong(write_lock *lock) {
+        rq_assert(lock->state == LOCK_HELD);
+        if (RQ_TAKE(lock->is_prolonged, true) && !lock->is_local) /* at first, the grant is still fresh */
+                (void) tell_leader(lock, LOCK_PROLONG, &lock->grantee);
+        rq_timer_set(&lock->grant_timer, timeout_us(lock));
+        rq_timer_set(&lock->state_timer, write_lock_brief_us(lock->gw));
+}
+
 /* --- timers ----------------------------------------------------------------------------- */
 
 static void on_grant_over(void *arg) {
@@ -329,6 +338,8 @@ static void on_state_over(void *arg) {
         const rq_uuid holder = lock->holder;
         if (lock->state == LOCK_KEPT) {
                 give_back(lock);
+        } else if (lock->is_prolonged) {
+                write_lock_prolong(lock);
         } else if (lock->state == LOCK_HELD) {
                 lock->gw->metrics.gateway.turns_timed_out++;
                 lock->brief_after_us = end_of_pause_us(lock);
@@ -406,6 +417,10 @@ void write_lock_on_message(write_lock *lock, uint64_t member, const lock_message
                     rq_uuid_equal(&lock->grantee, transaction))
                         end(lock);
                 return;
+        case LOCK_PROLONGED:
+                if (lock_is_yielded(lock->state) && rq_uuid_equal(&lock->grantee, transaction))
+                        rq_timer_set(&lock->grant_timer, timeout_us(lock));
+                return;
         case LOCK_GRANT:
                 on_grant(lock, transaction);
                 return;
@@ -423,6 +438,7 @@ void write_lock_on_message(write_lock *lock, uint64_t member, const lock_message
         case LOCK_READY:
         case LOCK_RETURN:
         case LOCK_WANTED:
+        case LOCK_PROLONG:
                 if (gw->node.role == ROLE_LEADER && !gw->stopping)
                         lock_coordinator_take(&lock->coordinator, member, message);
                 return;

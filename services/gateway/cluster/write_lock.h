@@ -21,13 +21,14 @@ typedef struct write_lock {
         bool follows_commit; /* it is being passed on by a holder whose commit this node has applied */
         bool store_may_lag; /* another node has had it, and this node's store may lack that holder's commit */
         bool owes_ready;    /* the coordinator waits for this node's writes */
+        bool is_prolonged;  /* its holder has no time limit */
         bool was_wanted;    /* the coordinator knows that a write waits here */
         uint64_t shared_until_us; /* until then, further transactions of this node may take it under the same grant */
         uint64_t keep_after_us;   /* it is not kept between transactions before */
         uint64_t brief_after_us;  /* it is not taken briefly before */
         uint64_t local_until_us;  /* the coordinator is not asked before */
         rq_timer grant_timer;     /* -transaction-turn-timeout */
-        rq_timer state_timer;     /* ends draining, a brief hold, or keeping */
+        rq_timer state_timer;     /* ends draining, a brief hold, or keeping; or prolongs */
         rq_timer request_timer;
 
         commit_queue *queue;      /* NULL: no transaction was concurrent lately */
@@ -71,6 +72,9 @@ void write_lock_release(write_lock *lock, const rq_uuid *transaction, bool is_ap
 uint64_t write_lock_brief_us(const gateway *gw);
 bool write_lock_allows_brief(const write_lock *lock); /* lock may be NULL */
 void write_lock_make_brief(write_lock *lock);         /* of its holder */
+
+/* Its holder keeps it until it releases it, or its node stops responding. For work of rq itself, which ends. */
+void write_lock_prolong(write_lock *lock);
 
 /* To be called after a member has got a place, and after one has left the queue or changed its tables. */
 void write_lock_note_place(write_lock *lock, const queue_member *m);

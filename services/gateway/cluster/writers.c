@@ -93,6 +93,11 @@ bool writers_take_lock(exchange *ex, void (*again)(exchange *ex)) {
         return true;
 }
 
+void writers_prolong_lock(const exchange *ex) {
+        if (holds_lock(ex) && lock_of(ex)->state == LOCK_HELD)
+                write_lock_prolong(lock_of(ex));
+}
+
 /* Right after the lock was taken: whether the store is known to have applied all earlier writes. */
 static bool is_caught_up(const exchange *ex, bool is_contended) {
         return !is_contended && holds_lock(ex) && lock_of(ex)->follows_commit;

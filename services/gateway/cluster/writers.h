@@ -49,6 +49,7 @@ void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, wri
 
 /* Takes the lock for ex->op->interactive.id. True: it has the lock, or its time is over. False: `again` is called. */
 bool writers_take_lock(exchange *ex, void (*again)(exchange *ex));
+void writers_prolong_lock(const exchange *ex); /* if it has it: write_lock_prolong() */
 
 /* For an entry that is about to be proposed. True: it waits, and `again` is called, at the latest at its deadline. */
 bool writers_hold_back(exchange *ex, void (*again)(exchange *ex));

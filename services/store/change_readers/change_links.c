@@ -178,7 +178,7 @@ static void on_start(void *arg, change_reader *reader, database *d) {
         if (reader->ask->of_branch)
                 reader->ask->branch = branches_hold_changes(d->branches, rq_bytes_of(m->branch.data, m->branch.len),
                                                             rq_bytes_of(m->rights.data, m->rights.len), &branch_base);
-        if (m->form >= RQ__CHANGES_READ__FORM__PLAN_BEGIN)
+        if (m->form >= RQ__CHANGES_READ__FORM__PLAN_1_BEGIN)
                 change_plans_ask(&n->plans, d, a->link, a->request_id, m, branch_base, reader->ask);
         rq__changes_read__free_unpacked(m, NULL);
 }
@@ -217,7 +217,7 @@ static rq_err read_message(const store *s, asker *from, const ipc_frame *frame, 
         ask->filter.reader = rights_decode(rq_buf_bytes(&ask->rights));
         for (size_t i = 0; i < m->n_tables && r >= 0; i++)
                 r = change_ask_add_table(ask, rq_bytes_of(m->tables[i].data, m->tables[i].len));
-        const bool is_for_plan = m->form >= RQ__CHANGES_READ__FORM__PLAN_BEGIN;
+        const bool is_for_plan = m->form >= RQ__CHANGES_READ__FORM__PLAN_1_BEGIN;
         if (is_for_plan)
                 ask->form = CHANGES_BY_STEP;
         if (m->form == RQ__CHANGES_READ__FORM__TO_TAKE_BACK ||

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/list.h"
-#include "record.h"
 #include "undo/planner.h"
 
 enum { PLANS_MAX = 32 }; /* RESOURCE_LOADS with its reserve, and as many that are being cancelled */
@@ -45,9 +44,7 @@ static plan *plan_new(change_plans *plans, database *d, const Rq__ChangesRead *m
                 .branch = branch, .first = m->from_index,
                 .last = branch != NULL && m->last_index == 0 ? change_log_span_get(branch).newest : m->last_index,
                 .branch_id = rq_bytes_of(m->branch.data, m->branch.len), .branch_base = branch_base,
-                .has_rules = branch == NULL &&
-                             (m->feature_level >= SQL_RULES_0_5 || d->state.feature_level >= SQL_RULES_0_5),
-                .is_strict = m->strict,
+                .is_strict = m->strict, .foreign_keys = applier_foreign_keys(d->applier),
         });
         if (p->planner != NULL)
                 return p;
@@ -71,7 +68,7 @@ static bool step(change_ask *ask) {
         p->state = planner_step(p->planner, &ask->filter, p->finishes, &ask->lines);
         if (p->state > PLANNER_FINISHED)
                 ask->lines.size = 0;
-        return p->state != PLANNER_WORKING || ask->lines.size > 0;
+        return true;
 }
 
 void change_plans_ask(change_plans *plans, database *d, const ipc_link *link, uint64_t request_id,

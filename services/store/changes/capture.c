@@ -41,6 +41,7 @@ struct capture {
         bool skips_rows, has_skipped, records_state;
         uint64_t index, clock_us, sequence;
         change_origin origin;   /* of that entry */
+        uint64_t crossing;
         uint64_t first_index, last_index; /* the first and the last entry that the piece has changes of */
         rq_buf piece;           /* not written yet */
         size_t entry_at;        /* where the piece names the entry at hand; SIZE_MAX: it doesn't */
@@ -141,6 +142,7 @@ void capture_entry(capture *c, uint64_t index, uint64_t clock_us) {
 }
 
 void capture_origin(capture *c, const change_origin *origin) { c->origin = *origin; }
+void capture_crossing(capture *c, uint64_t name) { c->crossing = name; }
 
 /* --- what is taken back ------------------------------------------------------------------ */
 
@@ -284,12 +286,10 @@ static const known_table *table_of_change(capture *c, const char *name) {
 static void put_value_kind(capture *c, change_value kind) { note(c, change_put_number(&c->piece, kind)); }
 
 static void put_real(capture *c, double value) {
-        uint8_t bytes[8];
         uint64_t bits;
         memcpy(&bits, &value, sizeof bits);
-        rq_put_u64(bytes, bits);
         put_value_kind(c, VALUE_REAL);
-        note(c, rq_buf_append(&c->piece, bytes, sizeof bytes));
+        note(c, change_put_word(&c->piece, bits));
 }
 
 static void put_value(capture *c, sqlite3_value *value, bool is_real) {
@@ -394,6 +394,8 @@ static void on_change(void *arg, sqlite3 *db, int op, const char *schema, const 
         if (!begin_row(c))
                 return;
         const known_table *t = table_of_change(c, name);
+        if (c->crossing != 0)
+                note(c, change_put_kind(&c->piece, CHANGE_CROSSING) ?: change_put_word(&c->piece, c->crossing));
         note(c, change_put_kind(&c->piece, op == SQLITE_INSERT   ? CHANGE_INSERT
                                            : op == SQLITE_UPDATE ? CHANGE_UPDATE
                                                                  : CHANGE_DELETE));

@@ -29,6 +29,9 @@ void capture_entry(capture *c, uint64_t index, uint64_t clock_us);
 /* That entry, which has no changes yet, is an undo or applies a branch. */
 void capture_origin(capture *c, const change_origin *origin);
 
+/* The rows that change from now on get this CHANGE_CROSSING; 0: none. */
+void capture_crossing(capture *c, uint64_t name);
+
 /* SQL of this entry has changed the schema. */
 void capture_schema(capture *c, const char *sql);
 /* The rows of this table are others now, and nothing tells which; "": of all tables. */

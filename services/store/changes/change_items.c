@@ -27,6 +27,15 @@ rq_err change_put_signed(rq_buf *buf, int64_t value) {
         return change_put_number(buf, bits << 1 ^ (value < 0 ? UINT64_MAX : 0));
 }
 
+rq_err change_put_word(rq_buf *buf, uint64_t value) {
+        const rq_err r = make_room(buf, sizeof value);
+        if (r < 0)
+                return r;
+        rq_put_u64(buf->data + buf->size, value);
+        buf->size += sizeof value;
+        return RQ_OK;
+}
+
 rq_err change_put_bytes(rq_buf *buf, rq_bytes bytes) {
         const rq_err r = make_room(buf, CHANGE_NUMBER_BYTES_MAX + bytes.size);
         if (r < 0)

@@ -19,6 +19,8 @@ typedef enum change_kind {
         CHANGE_ORIGIN = 8, /* after CHANGE_ENTRY: the entry is an undo, or applies a branch */
         CHANGE_STATE  = 9, /* something outside tables and the schema. It has no place in the entry's sequence, and the
                             * change stream skips it. From SQL_RULES_0_5 on */
+        CHANGE_CROSSING = 10, /* before a row's change: the name of the change that it cancels or repeats
+                               * (undo/effects.h). From SQL_RULES_0_6 on */
 } change_kind;
 
 /* What an undo doesn't revert (omissions.h), with its name and detail. Numbers are never reused. */
@@ -60,6 +62,7 @@ enum { CHANGE_NUMBER_BYTES_MAX = 10 };
 rq_err change_put_kind(rq_buf *buf, change_kind kind);
 rq_err change_put_number(rq_buf *buf, uint64_t value);
 rq_err change_put_signed(rq_buf *buf, int64_t value);
+rq_err change_put_word(rq_buf *buf, uint64_t value); /* in eight bytes */
 rq_err change_put_bytes(rq_buf *buf, rq_bytes bytes); /* with its size before it */
 rq_err change_put_state(rq_buf *buf, rq_bytes name, change_state state);
 
@@ -93,6 +96,14 @@ static inline bool change_get_signed(change_reader *r, int64_t *ret_value) {
         if (!change_get_number(r, &bits))
                 return false;
         *ret_value = (int64_t) (bits >> 1 ^ ((bits & 1) != 0 ? UINT64_MAX : 0));
+        return true;
+}
+
+static inline bool change_get_word(change_reader *r, uint64_t *ret_value) {
+        if (r->at > r->bytes.size || r->bytes.size - r->at < sizeof *ret_value)
+                return false;
+        *ret_value = rq_get_u64(r->bytes.data + r->at);
+        r->at += sizeof *ret_value;
         return true;
 }
 

@@ -57,6 +57,7 @@ static rq_err read_row_change(change_walk *w, change_item *item) {
 }
 
 rq_err change_walk_next(change_walk *w, change_item *ret_item) {
+        uint64_t crossing = 0;
         uint8_t kind;
         for (;;) {
                 const size_t at = w->in.at;
@@ -64,7 +65,8 @@ rq_err change_walk_next(change_walk *w, change_item *ret_item) {
                 if (!change_get_byte(&w->in, &kind))
                         return RQ_EAGAIN;
                 *ret_item = (change_item) { .kind = (change_kind) kind, .at = at, .index = w->index,
-                                            .clock_us = w->clock_us, .sequence = w->sequence, .origin = w->origin };
+                                            .clock_us = w->clock_us, .sequence = w->sequence, .origin = w->origin,
+                                            .crossing = crossing };
                 switch (kind) {
                 case CHANGE_ENTRY:
                         if (!change_get_number(&w->in, &w->index) || !change_get_number(&w->in, &w->clock_us) ||
@@ -74,6 +76,10 @@ rq_err change_walk_next(change_walk *w, change_item *ret_item) {
                         continue;
                 case CHANGE_ORIGIN:
                         if (!change_get_origin(&w->in, &w->origin))
+                                return RQ_ECORRUPT;
+                        continue;
+                case CHANGE_CROSSING:
+                        if (!change_get_word(&w->in, &crossing))
                                 return RQ_ECORRUPT;
                         continue;
                 case CHANGE_TABLE:
@@ -112,30 +118,40 @@ void change_item_invert(change_item *item) {
         item->inverted = !was.inverted;
 }
 
+bool change_get_cell(change_reader *in, const change_cell *before, change_cell *ret_cell) {
+        uint64_t bits;
+        uint8_t kind;
+        if (!change_get_byte(in, &kind) || kind > VALUE_SAME || (kind == VALUE_SAME && before == NULL))
+                return false;
+        *ret_cell = kind == VALUE_SAME ? *before : (change_cell) { .kind = (change_value) kind };
+        if (kind == VALUE_INTEGER)
+                return change_get_signed(in, &ret_cell->integer);
+        if (kind == VALUE_TEXT || kind == VALUE_BLOB)
+                return change_get_bytes(in, &ret_cell->bytes);
+        if (kind == VALUE_REAL && !change_get_word(in, &bits))
+                return false;
+        if (kind == VALUE_REAL)
+                memcpy(&ret_cell->real, &bits, sizeof bits);
+        return true;
+}
+
+rq_err change_put_cell(rq_buf *buf, const change_cell *cell) {
+        const rq_err r = change_put_number(buf, cell->kind);
+        uint64_t bits;
+        memcpy(&bits, &cell->real, sizeof bits);
+        switch (r < 0 ? VALUE_NULL : cell->kind) {
+        case VALUE_INTEGER: return change_put_signed(buf, cell->integer);
+        case VALUE_REAL: return change_put_word(buf, bits);
+        case VALUE_TEXT:
+        case VALUE_BLOB: return change_put_bytes(buf, cell->bytes);
+        default: return r;
+        }
+}
+
 bool change_cells_read(rq_bytes piece, size_t at, uint64_t count, const change_cell *before, change_cell *ret_cells) {
         change_reader in = { .bytes = piece, .at = at };
-        for (uint64_t i = 0; i < count; i++) {
-                change_cell *cell = &ret_cells[i];
-                uint8_t kind;
-                bool good = change_get_byte(&in, &kind) && kind <= VALUE_SAME;
-                if (!good || (kind == VALUE_SAME && before == NULL))
+        for (uint64_t i = 0; i < count; i++)
+                if (!change_get_cell(&in, before != NULL ? &before[i] : NULL, &ret_cells[i]))
                         return false;
-                *cell = (change_cell) { .kind = (change_value) kind };
-                if (kind == VALUE_SAME) {
-                        *cell = before[i];
-                } else if (kind == VALUE_INTEGER) {
-                        good = change_get_signed(&in, &cell->integer);
-                } else if (kind == VALUE_TEXT || kind == VALUE_BLOB) {
-                        good = change_get_bytes(&in, &cell->bytes);
-                } else if (kind == VALUE_REAL) {
-                        if (in.bytes.size - in.at < REAL_BYTES)
-                                return false;
-                        const uint64_t bits = rq_get_u64(in.bytes.data + in.at);
-                        memcpy(&cell->real, &bits, sizeof bits);
-                        in.at += REAL_BYTES;
-                }
-                if (!good)
-                        return false;
-        }
         return true;
 }

@@ -22,6 +22,7 @@ typedef struct change_item {
         uint32_t table;
         int64_t old_id, new_id;
         size_t old_at, new_at; /* where the values of the old and of the new row begin */
+        uint64_t crossing;   /* CHANGE_CROSSING, or 0 */
         bool inverted;       /* change_item_invert() */
         rq_bytes text;       /* of CHANGE_SCHEMA and CHANGE_RELOAD; the name of a CHANGE_STATE */
         change_state state;
@@ -57,6 +58,10 @@ typedef struct change_cell {
         double real;
         rq_bytes bytes;      /* of a text or BLOB; borrowed from the piece */
 } change_cell;
+
+/* One value. before: the old row's, or NULL. False: the bytes are no value. */
+bool change_get_cell(change_reader *in, const change_cell *before, change_cell *ret_cell);
+rq_err change_put_cell(rq_buf *buf, const change_cell *cell); /* Errors: RQ_ENOMEM */
 
 /* Reads the values of a row. before: of the old row, for the new one; else NULL. False: the bytes are no such row. */
 bool change_cells_read(rq_bytes piece, size_t at, uint64_t count, const change_cell *before, change_cell *ret_cells);

@@ -13,9 +13,8 @@
 #include "load/text_load.h"
 #include "sqlite/connection.h"
 #include "sqlite/sql_error.h"
-#include "undo/patch_run.h"
-#include "undo/plan_file.h"
-#include "undo_0_3/undo_run.h"
+#include "undo/plan_run.h"
+#include "undo_released/released.h"
 
 /* All processes together are to take no more than 32 MiB for a load; consensus takes 10 to 13 of
  * them. */
@@ -177,16 +176,12 @@ static rq_err answer_result(const sql_load *l, json_writer *answer, uint64_t sta
 
 static void take_changes_back(sql_load *l, int fd) {
         entry_context *c = l->c;
-        const patch_input input = { .functions = &c->functions, .capture = c->capture, .io = c->io, .fd = fd,
-                                    .last_write = l->last_write, .foreign_keys = entry_foreign_keys(c),
-                                    .knows_rules = c->level >= SQL_RULES_0_5 };
-        if (c->level < SQL_RULES_0_4)
-                undo_run(c->db, &c->functions, c->io, fd, entry_foreign_keys(c), &l->undo);
-        else if (plan_file_is_plan(c->io, fd))
-                patch_run(&input, &l->undo);
+        const plan_input input = { .functions = &c->functions, .capture = c->capture, .io = c->io, .fd = fd,
+                                   .last_write = l->last_write, .foreign_keys = entry_foreign_keys(c) };
+        if (plan_is_in(c->io, fd))
+                plan_run(&input, &l->undo);
         else
-                l->undo = (undo_outcome) { .problem = "the cluster was upgraded meanwhile, try again",
-                                           .is_transient = true };
+                undo_released_run(&input, c->level, &l->undo);
         if (l->undo.error < 0)
                 l->problem.error = l->undo.error;
         else if (l->undo.code != SQLITE_OK)
@@ -264,8 +259,7 @@ rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint6
         int in_schema = has_old_rules(c) ? 0 : take_double_quotes(c->db, SQLITE_DBCONFIG_DQS_DDL, 1);
         int in_others = has_old_rules(c) ? 0 : take_double_quotes(c->db, SQLITE_DBCONFIG_DQS_DML, 1);
         l.has_rows = !has_old_rules(c) && rows_load_is_for(c->io, fd);
-        l.is_undo = (c->level >= SQL_RULES_0_3 && undo_is_for(c->io, fd)) ||
-                    (c->level >= SQL_RULES_0_4 && plan_file_is_plan(c->io, fd));
+        l.is_undo = (c->level >= SQL_RULES_0_6 && plan_is_in(c->io, fd)) || undo_released_is_for(c->io, fd, c->level);
         run(&l, fd, header->index);
         if (!has_old_rules(c)) {
                 (void) take_double_quotes(c->db, SQLITE_DBCONFIG_DQS_DDL, in_schema);

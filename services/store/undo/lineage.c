@@ -223,6 +223,7 @@ static void resume(lineage *l, track *t, event now) {
                 new->rebuilt = now;
         }
         t->restored = now;
+        t->rebuilds++;
         set_exists(l, t, true);
 }
 
@@ -329,6 +330,7 @@ static void rebuild(lineage *l, track *original, track *copy, event now) {
                 original->rebuilt = original->dropped;
         original->dropped = (event) {0};
         original->is_converted = true;
+        original->rebuilds++;
         set_exists(l, original, true);
 }
 
@@ -445,6 +447,7 @@ rq_err lineage_add_table(lineage *l, rq_bytes piece, const change_table *recorde
         if (v->name != NULL)
                 v->track = expect_track(l, v->name);
         if (v->track != NULL) {
+                v->rebuilds = v->track->rebuilds;
                 v->track->is_shadow |= (recorded->flags & SQLITE_TABLE_SHADOW) != 0;
                 describe_version(l, v, piece);
         }
@@ -457,7 +460,9 @@ rq_err lineage_add_table(lineage *l, rq_bytes piece, const change_table *recorde
         return l->error;
 }
 
-void lineage_add_row(lineage_version *v, uint64_t index, bool in_patch) {
+void lineage_add_row(lineage_version *v, const change_item *item, bool in_patch) {
+        const uint64_t index = item->index;
+        v->track->has_patch_values |= in_patch && item->kind != CHANGE_DELETE;
         v->has_patch_rows |= in_patch;
         v->track->has_patch_rows |= in_patch;
         if (index != v->track->last_write)

@@ -24,13 +24,12 @@ lineage *lineage_free(lineage *l);
 /* The first pass: all changes, in order. Errors: RQ_ENOMEM. */
 rq_err lineage_add_statement(lineage *l, const change_item *item, bool in_patch);
 rq_err lineage_add_reload(lineage *l, const change_item *item, bool in_patch);
-rq_err lineage_add_table(lineage *l, rq_bytes piece, const change_table *recorded, lineage_version **ret_version);
-void lineage_add_row(lineage_version *v, uint64_t index, bool in_patch);
+void lineage_add_row(lineage_version *v, const change_item *item, bool in_patch);
 
 /* Ends the first pass. The catalog outlives the lineage. Errors: RQ_ENOMEM. */
 rq_err lineage_resolve(lineage *l, const catalog *now, const change_filter *filter);
 
-/* Later passes. statements: how many schema changes precede the row; the first pass has seen all of them.
+/* Any pass. statements: how many schema changes precede the row; the first pass has seen all of them.
  * Errors: RQ_ENOMEM. */
 rq_err lineage_find(lineage *l, uint64_t statements, rq_bytes piece, const change_table *recorded,
                     lineage_version **ret_version);
@@ -45,6 +44,8 @@ typedef enum lineage_role {
 lineage_role lineage_role_of(const lineage_version *v, uint64_t index, bool in_patch);
 /* Its table is NULL if that no longer exists. */
 const row_layout *lineage_layout(const lineage_version *v);
+/* How often its table was rebuilt or restored since, which gives rows other rowids. */
+uint32_t lineage_age(const lineage_version *v);
 /* The last entry that has LINEAGE_RESTORED changes, or 0. */
 uint64_t lineage_last_restore(const lineage *l);
 
@@ -54,8 +55,9 @@ bool lineage_is_reverted(const lineage *l, uint64_t statement);
 /* For each row change in the range of the patch: visits it, and adds its table if that is not selected. */
 void lineage_check_selection(const lineage_version *v, uint64_t index, omissions *omitted);
 
-/* For each change of the patch, after row_change_read(): adds the columns that it has values for and that are gone.
- * If a new column may have their values, that is also a problem of the table. */
+bool lineage_lacks_columns(const lineage_version *v);
+/* For each change of the patch that does, after row_change_read(): adds the columns that it has values for and that
+ * are gone. If a new column may have their values, that is also a problem of the table. */
 void lineage_check_values(const lineage *l, lineage_version *v, const change_item *item, omissions *omitted);
 
 /* Iteration over all tables, from *cursor = 0 on. False: the end. The results are borrowed. */
@@ -66,6 +68,7 @@ typedef struct lineage_result {
         bool is_shadow;
         bool has_predecessor;       /* a table that existed before the patch had its name */
         bool is_restored;           /* after the patch dropped it */
+        bool only_deletes;          /* in the patch */
         bool is_new;                /* it was created during or after the patch */
 } lineage_result;
 bool lineage_next(const lineage *l, size_t *cursor, lineage_result *ret_result);

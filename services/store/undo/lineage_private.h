@@ -30,7 +30,8 @@ typedef struct track {
         bool is_unfollowed;          /* some of the patch's changes can't be mapped to its columns */
         bool added_column;           /* by an ADD COLUMN */
         bool is_converted;           /* a migration may have changed the types of its values */
-        bool has_patch_rows;
+        bool has_patch_rows, has_patch_values; /* the latter: inserts or updates */
+        uint32_t rebuilds;
         uint64_t last_write, previous_write; /* the last two entries that changed its rows */
         event created, dropped, renamed, rebuilt, narrowed, reloaded, restored;
         const catalog_table *table;
@@ -43,7 +44,8 @@ struct lineage_version {
         char *name;
         change_table recorded;       /* only its flags and its number of columns are valid */
         uint32_t *columns;           /* positions in the track's list */
-        bool has_patch_rows;
+        uint32_t rebuilds;           /* of the track, before it */
+        bool has_patch_rows, lacks_columns;
         row_layout layout;
 };
 
@@ -79,5 +81,6 @@ void track_describe(lineage *l, track *t, char *const *names, uint32_t count, ui
 
 /* The first problem of a table is the one that is reported. */
 __attribute__((format(printf, 2, 3))) void track_set_problem(track *t, const char *format, ...);
+rq_err lineage_add_table(lineage *l, rq_bytes piece, const change_table *recorded, lineage_version **ret_version);
 
 #endif

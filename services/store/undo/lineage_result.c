@@ -71,6 +71,7 @@ static void resolve_layout(lineage *l, lineage_version *v) {
                 found += v->layout.positions[i] >= 0;
                 lost = c->vanished && t->gained_column ? c : lost;
         }
+        v->lacks_columns = found < v->layout.count;
         /* Later writes to a lost column count, too: they would go unnoticed. */
         t->is_unfollowed |= (v->has_patch_rows && found == 0) || (t->has_patch_rows && lost != NULL);
         if (t->has_patch_rows && lost != NULL)
@@ -128,7 +129,7 @@ rq_err lineage_find(lineage *l, uint64_t statements, rq_bytes piece, const chang
                     lineage_version **ret_version) {
         static const change_filter all_tables = {0};
         lineage_version *v = rq_table_get(&l->versions, lineage_version_key(statements, piece, recorded));
-        if (v == NULL && lineage_add_table(l, piece, recorded, &v) >= 0 && v != NULL) {
+        if (v == NULL && lineage_add_table(l, piece, recorded, &v) >= 0 && l->now != NULL) {
                 if (v->track->table == NULL)
                         resolve_track(l, v->track, &all_tables);
                 resolve_layout(l, v);
@@ -156,6 +157,8 @@ lineage_role lineage_role_of(const lineage_version *v, uint64_t index, bool in_p
 }
 
 const row_layout *lineage_layout(const lineage_version *v) { return &v->layout; }
+
+uint32_t lineage_age(const lineage_version *v) { return v->track->rebuilds - v->rebuilds; }
 
 uint64_t lineage_last_restore(const lineage *l) {
         uint64_t last = 0;
@@ -190,6 +193,8 @@ static void omit_column(const lineage *l, const track *t, column *c, uint64_t in
         c->is_omitted = true;
 }
 
+bool lineage_lacks_columns(const lineage_version *v) { return v->lacks_columns; }
+
 void lineage_check_values(const lineage *l, lineage_version *v, const change_item *item, omissions *omitted) {
         const bool is_undo = l->before != 0;
         for (uint32_t i = 0; i < v->layout.count; i++) {
@@ -215,6 +220,7 @@ bool lineage_next(const lineage *l, size_t *cursor, lineage_result *ret_result) 
                 .name = had_other_name ? t->former_name : t->name,
                 .table = t->table, .is_shadow = t->is_shadow, .has_predecessor = t->has_predecessor,
                 .is_restored = t->restored.index != 0 && t->dropped.in_patch,
+                .only_deletes = !t->has_patch_values,
                 .problem = t->is_wanted && t->problem[0] != '\0' ? t->problem : NULL,
                 .is_new = t->created.index != 0 || t->restored.index != 0 || t->rebuilt.index != 0,
         };

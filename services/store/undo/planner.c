@@ -1,93 +1,96 @@
 #include "undo/planner.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-#include "base/cleanup.h"
+#include "base/checksum.h"
 #include "core/sql_start.h"
 #include "load_changes.h"
 #include "log/log.h"
 #include "size_limit.h"
-#include "undo/later_changes.h"
+#include "sqlite/connection.h"
+#include "undo/decision.h"
 #include "undo/lineage.h"
-#include "undo/plan_format.h"
+#include "undo/virtual_tables.h"
 
-enum {
-        STEP_READ_BYTES   = 4 * 1024 * 1024,
-        FACTS_BYTES       = 256 * 1024, /* of one section, which is less than a chunk */
-        PIECE_BYTES_KEPT  = 1024 * 1024,
-};
+enum { STEP_READ_BYTES = 2 * 1024 * 1024, LAST_CHUNK_BYTES = 256 * 1024, COLUMNS_MAX = 32767, ATTEMPTS_MAX = 100 };
 
-/* The phases in their order. Each reads one range of one log. */
-typedef enum phase { SURVEY_PATCH, SURVEY_LATER, COPY_PATCH, CONDENSE } phase;
+/* The passes in their order. Each reads one range of one log. An undo's steps run backward, except in tables from which
+ * the requests only deleted: in recorded order, their rows fill pages. */
+typedef enum pass {
+        SURVEY_PATCH, SURVEY_LATER, DRAFT_FORWARD, DRAFT_BACKWARD, FOLLOW, DECIDE_FORWARD, DECIDE_BACKWARD, CONFIRM
+} pass;
 
-/* A table of the current piece. */
-typedef struct piece_table {
-        lineage_version *version;
-        uint64_t statements;  /* when `version` was looked up */
-        uint32_t copy_number; /* in the section being written, plus 1; 0: it is not there yet */
-} piece_table;
+/* Where a piece begins. */
+typedef struct position {
+        change_place place;
+        uint64_t index;      /* the entry to read next */
+        uint64_t statements; /* schema changes since the patch began */
+} position;
+
+typedef struct row_item { change_item item; lineage_version *version; } row_item;
+typedef struct piece_table { lineage_version *version; uint64_t statements; } piece_table;
 
 struct planner {
         planner_request request;
         change_origin origin;
-        phase phase;
         planner_state failure; /* PLANNER_WORKING: none */
         uint64_t failed_index;
-
-        /* The range of the phase. */
-        change_log *log;
-        change_place place;
-        uint64_t first, last;
-        uint64_t position;     /* the entry to read next */
-        uint64_t statements;   /* schema changes since the patch began */
-        uint64_t surveyed;     /* the last entry that the lineage knows */
-        uint64_t patch_rows;
-        uint64_t added_bytes, removed_bytes; /* by executing the plan */
-
-        rq_buf piece, tables;  /* tables: piece_table */
-        uint32_t copied_tables;
-        lineage *lineage;
-        catalog now;
-        later_changes *later;
         const change_filter *filter; /* during a step */
-        omissions omitted;
+
+        pass pass;
+        change_log *log;
+        position at, followed;
+        uint64_t last, surveyed; /* entries: of the pass; the last that the lineage knows */
+        rq_buf marks;            /* position: of each piece of the patch */
+        size_t marks_left;       /* in a backward pass */
+        rq_buf piece, tables, rows; /* the latter two: piece_table, row_item */
+
+        lineage *lineage;
+        planning planning;
+        effects effects;
+        plan_writer draft;
+        decision decision;
+        uint64_t patch_rows, added_bytes, removed_bytes;
+        uint64_t written_bytes, flushed_bytes, script_at, result_at; /* in the plan */
+        uint32_t attempts;
+        bool has_migrations, has_steps[2]; /* the latter: backward, forward */
 };
 
 static bool is_branch(const planner *p) { return p->request.branch != NULL; }
+static bool is_backward(const planner *p) { return p->pass == DRAFT_BACKWARD || p->pass == DECIDE_BACKWARD; }
+static bool is_well(const planner *p) { return p->failure == PLANNER_WORKING && p->planning.outcome.error >= 0; }
+static void note(planner *p, rq_err r) { planning_note(&p->planning, r); }
 
 static bool in_patch(const planner *p, uint64_t index) {
         return is_branch(p) ? p->log == p->request.branch : index <= p->request.last;
 }
 
 static void fail(planner *p, planner_state why, uint64_t index) {
-        if (p->failure != PLANNER_WORKING)
+        if (!is_well(p))
                 return;
         p->failure = why;
         p->failed_index = index;
 }
 
-static void note(planner *p, rq_err r) {
-        if (r >= 0 || p->failure != PLANNER_WORKING)
-                return;
-        if (r != RQ_EFULL)
-                (void) rq_log_error(r, "Cannot prepare an undo or the changes of a branch");
-        fail(p, r == RQ_EFULL ? PLANNER_TOO_MANY : PLANNER_RETRY, 0);
-}
-
-static void begin_phase(planner *p, phase next) {
+static void begin_pass(planner *p, pass next) {
         const planner_request *r = &p->request;
-        const bool of_patch = next == SURVEY_PATCH || next == COPY_PATCH;
-        p->phase = next;
-        p->log = of_patch && is_branch(p) ? r->branch : r->database;
-        p->place = (change_place) {0};
+        const bool of_later = next == SURVEY_LATER || next == FOLLOW || next == CONFIRM;
         /* Changes that an undo keeps, because they are in other tables, lie within its own range. */
-        p->first = !of_patch && is_branch(p) ? r->branch_base + 1 : next == SURVEY_LATER ? r->last + 1 : r->first;
-        p->position = p->first;
-        p->last = of_patch ? r->last : change_log_span_get(r->database).newest;
-        if (next == COPY_PATCH && lineage_last_restore(p->lineage) > p->last)
+        const uint64_t first = of_later && is_branch(p) ? r->branch_base + 1 : next == SURVEY_LATER ? r->last + 1
+                                                                                                    : r->first;
+        p->pass = next;
+        p->log = !of_later && is_branch(p) ? r->branch : r->database;
+        p->at = (position) { .index = first, .statements = next == SURVEY_LATER ? p->at.statements : 0 };
+        if (next == CONFIRM)
+                p->at = p->followed;
+        p->last = of_later ? change_log_span_get(r->database).newest : r->last;
+        if (!of_later && next != SURVEY_PATCH && lineage_last_restore(p->lineage) > p->last)
                 p->last = lineage_last_restore(p->lineage);
-        if (next != SURVEY_LATER)
-                p->statements = 0;
+        p->marks_left = p->has_steps[0] ? p->marks.size / sizeof(position) : 0;
+        if (next == DECIDE_FORWARD && !p->has_steps[1])
+                p->last = 0;
 }
 
 planner *planner_new(const planner_request *request) {
@@ -99,20 +102,35 @@ planner *planner_new(const planner_request *request) {
         p->origin = (change_origin) { .first = request->first, .last = request->last };
         for (size_t i = 0; i < request->branch_id.size; i++)
                 p->origin.branch = rq_hash_mix(p->origin.branch, request->branch_id.data[i]) | 1;
-        p->lineage = lineage_new(request->branch != NULL ? 0 : request->first - 1);
-        begin_phase(p, SURVEY_PATCH);
-        return p->lineage != NULL ? p : planner_free(p);
+        p->planning = (planning) { .is_branch = is_branch(p), .foreign_keys = request->foreign_keys,
+                                   .outcome.left = calloc(UNDO_LISTED_MAX, sizeof(undo_left)) };
+        p->draft.planning = &p->planning;
+        bool *columns = calloc(3, COLUMNS_MAX + 1);
+        p->decision = (decision) { .planning = &p->planning, .effects = &p->effects, .pending = columns };
+        p->lineage = lineage_new(is_branch(p) ? 0 : request->first - 1);
+        p->written_bytes = LOAD_CHANGES_MAGIC_BYTES;
+        if (p->lineage == NULL || columns == NULL || p->planning.outcome.left == NULL)
+                return planner_free(p);
+        p->decision.kept = columns + COLUMNS_MAX + 1;
+        p->decision.step.uses = (uint8_t *) p->decision.kept + COLUMNS_MAX + 1;
+        begin_pass(p, SURVEY_PATCH);
+        return p;
 }
 
 planner *planner_free(planner *p) {
         if (p == NULL)
                 return NULL;
-        (void) later_changes_free(p->later);
+        (void) trial_free(p->decision.trial);
+        free(p->decision.pending);
+        effects_done(&p->effects);
         (void) lineage_free(p->lineage);
-        omissions_done(&p->omitted);
-        catalog_clear(&p->now);
-        rq_buf_done(&p->piece);
-        rq_buf_done(&p->tables);
+        omissions_done(&p->planning.outcome.omitted);
+        free(p->planning.outcome.left);
+        free(p->planning.subjects);
+        catalog_clear(&p->planning.now);
+        rq_buf *const buffers[] = { &p->marks, &p->piece, &p->tables, &p->rows };
+        for (size_t i = 0; i < sizeof buffers / sizeof buffers[0]; i++)
+                rq_buf_done(buffers[i]);
         free(p);
         return NULL;
 }
@@ -120,7 +138,7 @@ planner *planner_free(planner *p) {
 uint64_t planner_index(const planner *p) { return p->failed_index; }
 
 uint64_t planner_growth_bytes(const planner *p) {
-        return p->phase == CONDENSE && p->added_bytes > p->removed_bytes ? p->added_bytes - p->removed_bytes : 0;
+        return p->pass >= FOLLOW && p->added_bytes > p->removed_bytes ? p->added_bytes - p->removed_bytes : 0;
 }
 
 static uint64_t stored_bytes(const catalog_table *t, const row_image *row) {
@@ -128,317 +146,315 @@ static uint64_t stored_bytes(const catalog_table *t, const row_image *row) {
         if (row->cells == NULL)
                 return 0;
         for (const change_cell *c = row->cells; c < row->cells + t->column_count; c++)
-                bytes += STORED_VALUE_BYTES + (c->kind == VALUE_TEXT || c->kind == VALUE_BLOB ? c->bytes.size : 0);
+                bytes += STORED_VALUE_BYTES + c->bytes.size;
         return bytes;
-}
-
-static void count_growth(planner *p, const row_change *recorded) {
-        const row_change change = is_branch(p) ? *recorded : row_change_inverse(recorded);
-        p->added_bytes += stored_bytes(change.layout->table, &change.to);
-        p->removed_bytes += stored_bytes(change.layout->table, &change.from);
-}
-
-/* --- sections ------------------------------------------------------------------------------ */
-
-static size_t begin_section(planner *p, plan_section kind, rq_buf *out) {
-        const size_t start = out->size;
-        const uint8_t head[LOAD_CHANGES_SIZE_BYTES + 1] = { [LOAD_CHANGES_SIZE_BYTES] = (uint8_t) kind };
-        note(p, rq_buf_append(out, head, sizeof head));
-        return start;
-}
-
-/* An empty section is dropped. */
-static void end_section(planner *p, size_t start, rq_buf *out) {
-        uint8_t size[LOAD_CHANGES_SIZE_BYTES];
-        if (p->failure != PLANNER_WORKING || out->size == start + sizeof size + 1) {
-                out->size = start;
-                return;
-        }
-        rq_put_u32(size, (uint32_t) (out->size - start - sizeof size));
-        memcpy(out->data + start, size, sizeof size);
-        note(p, rq_buf_append(out, size, sizeof size));
-}
-
-static void put_numbers(planner *p, plan_section kind, const uint64_t *numbers, size_t count, rq_buf *out) {
-        const size_t start = begin_section(p, kind, out);
-        for (size_t i = 0; i < count; i++)
-                note(p, change_put_number(out, numbers[i]));
-        end_section(p, start, out);
-}
-
-static void put_table(planner *p, const row_layout *layout, const change_table *recorded, rq_buf *out) {
-        RQ_CLEANUP(rq_buf_done) rq_buf reference = {0};
-        note(p, change_put_kind(out, CHANGE_TABLE));
-        note(p, change_put_number(out, recorded->flags | (layout->converts ? PLAN_TABLE_CONVERTS : 0) |
-                                               (p->phase == CONDENSE ? PLAN_TABLE_RECHECKS : 0)));
-        note(p, change_put_bytes(out, rq_bytes_text(layout->table->name)));
-        note(p, change_put_number(out, layout->count));
-        for (uint32_t i = 0; i < layout->count; i++) {
-                const int position = layout->positions[i];
-                const uint64_t flags = position >= 0 && layout->stable[position] ? PLAN_COLUMN_STABLE : 0;
-                reference.size = 0;
-                note(p, change_put_number(&reference, (uint64_t) (position + 1) * 2 + flags));
-                note(p, change_put_bytes(out, rq_buf_bytes(&reference)));
-        }
-}
-
-/* Copies the change, with the number that its table has in the plan. */
-static void put_row(planner *p, const change_walk *walk, const change_item *item, change_kind kind, piece_table *t,
-                    rq_buf *out) {
-        change_reader values = { .bytes = walk->in.bytes, .at = item->at + 1 };
-        uint64_t recorded_number;
-        if (t->copy_number == 0) {
-                put_table(p, lineage_layout(t->version), change_walk_table(walk, item->table), out);
-                t->copy_number = ++p->copied_tables;
-        }
-        (void) change_get_number(&values, &recorded_number);
-        note(p, change_put_kind(out, kind));
-        note(p, change_put_number(out, t->copy_number - 1));
-        note(p, rq_buf_append(out, values.bytes.data + values.at, item->end - values.at));
-}
-
-static void put_notes(planner *p, rq_buf *out) {
-        RQ_CLEANUP(rq_table_done) rq_table named = {0};
-        lineage_result t;
-        for (size_t cursor = 0; lineage_next(p->lineage, &cursor, &t);) {
-                if (t.is_new && t.table != NULL && t.table->kind == CATALOG_VIRTUAL)
-                        note(p, later_changes_mark_stale(p->later, t.table,
-                                                         t.is_restored ? INDEX_RESTORED : INDEX_UNRELATED));
-                const unsigned states = (t.is_new ? TABLE_REBUILT : 0U) | (t.has_predecessor ? TABLE_REPLACED : 0U);
-                if (t.table != NULL && t.table->kind == CATALOG_ORDINARY)
-                        note(p, later_changes_mark_table(p->later, t.table, states));
-                const char *suffix = t.is_shadow ? strrchr(t.name, '_') : NULL;
-                const rq_bytes name = rq_bytes_of(t.name, suffix != NULL ? (size_t) (suffix - t.name) : strlen(t.name));
-                const uint64_t key = row_cell_hash(0, &(change_cell) { .kind = VALUE_TEXT, .bytes = name });
-                if (t.problem == NULL || rq_table_get(&named, key) != NULL)
-                        continue;
-                note(p, rq_table_put(&named, key, p));
-                const size_t start = begin_section(p, PLAN_NOTE, out);
-                note(p, change_put_bytes(out, name));
-                note(p, change_put_bytes(out, rq_bytes_text(t.problem)));
-                end_section(p, start, out);
-        }
-}
-
-static void put_rules(planner *p, rq_buf *out) {
-        put_numbers(p, PLAN_RULES, (const uint64_t[]) { p->request.is_strict ? PLAN_STRICT : 0 }, 1, out);
-        omissions_end(&p->omitted);
-        note(p, p->omitted.error);
-        for (size_t i = 0; i < omissions_count(&p->omitted); i++) {
-                const omission one = omissions_at(&p->omitted, i);
-                const size_t start = begin_section(p, PLAN_OMISSION, out);
-                note(p, change_put_number(out, one.index));
-                note(p, change_put_state(out, one.name, (change_state) { one.kind, one.detail }));
-                end_section(p, start, out);
-        }
 }
 
 /* --- changes ---------------------------------------------------------------------------------- */
 
-static bool is_surveying(const planner *p) { return p->phase == SURVEY_PATCH || p->phase == SURVEY_LATER; }
-
-static void take_statement(planner *p, const change_item *item) {
-        const bool is_sql = item->kind == CHANGE_SCHEMA, of_patch = in_patch(p, item->index);
-        p->statements += is_sql;
-        if (is_branch(p) && of_patch && (is_sql || item->text.size == 0))
-                fail(p, PLANNER_BRANCH_SCHEMA, item->index);
-        else if (!is_sql && item->text.size == 0)
-                fail(p, PLANNER_REPLACED, item->index);
-        else if (is_surveying(p))
-                note(p, is_sql ? lineage_add_statement(p->lineage, item, of_patch)
-                               : lineage_add_reload(p->lineage, item, of_patch));
-        else if (is_sql && !of_patch && item->index > p->surveyed)
-                fail(p, PLANNER_RETRY, item->index);
-}
-
 /* A change that is not of a row. */
 static void take_other(planner *p, const change_item *item) {
-        if (item->kind != CHANGE_STATE)
-                take_statement(p, item);
-        if (p->phase != COPY_PATCH || !in_patch(p, item->index))
+        const bool is_sql = item->kind == CHANGE_SCHEMA, of_patch = in_patch(p, item->index),
+                   is_load = item->kind == CHANGE_RELOAD && item->text.size == 0;
+        omissions *omitted = &p->planning.outcome.omitted;
+        p->at.statements += is_sql;
+        if (is_branch(p) && of_patch && (is_sql || is_load))
+                fail(p, PLANNER_BRANCH_SCHEMA, item->index);
+        else if (is_load)
+                fail(p, PLANNER_REPLACED, item->index);
+        else if (item->kind != CHANGE_STATE && p->pass <= SURVEY_LATER)
+                note(p, (is_sql ? lineage_add_statement : lineage_add_reload)(p->lineage, item, of_patch));
+        else if (item->kind != CHANGE_STATE && !of_patch && item->index > p->surveyed)
+                fail(p, PLANNER_RETRY, item->index);
+        if (p->pass != DRAFT_FORWARD || !of_patch)
                 return;
-        omissions_visit_other(&p->omitted, item, p->filter);
-        if (item->kind == CHANGE_SCHEMA && !lineage_is_reverted(p->lineage, p->statements))
-                omissions_add(&p->omitted, (omission) { .kind = OMITTED_SCHEMA, .index = item->index,
-                                                        .name = sql_start(item->text) });
+        omissions_visit_other(omitted, item, p->filter);
+        if (is_sql && !lineage_is_reverted(p->lineage, p->at.statements))
+                omissions_add(omitted, (omission) { .kind = OMITTED_SCHEMA, .index = item->index,
+                                                    .name = sql_start(item->text) });
+}
+
+/* False: a failure. */
+static bool read_row(planner *p, const row_item *row, crossing *ret_change) {
+        const change_item *item = &row->item;
+        const uint64_t source = p->log == p->request.branch ? p->origin.branch : 0;
+        *ret_change = (crossing) { .name = item->crossing ?: rq_hash_mix(source, item->index) + item->sequence,
+                                   .age = lineage_age(row->version), .is_by_plan = item->crossing != 0 };
+        if (!row_change_read(lineage_layout(row->version), rq_buf_bytes(&p->piece), item, &ret_change->change))
+                note(p, RQ_ECORRUPT);
+        return is_well(p);
+}
+
+static void draft(planner *p, const row_item *row, const crossing *planned) {
+        const row_change *c = &planned->change;
+        const catalog_table *t = c->layout->table;
+        subject *s = subject_of(&p->planning, t);
+        if (!step_describe(&p->decision.step, planned))
+                return;
+        effects_watch(&p->effects, planned);
+        s->needs_trial |= c->layout->converts || p->has_migrations || t->owner != NULL;
+        if (planned->is_restored)
+                return;
+        if (step_is_possible(c))
+                plan_put_step(&p->draft, &p->decision.step);
+        s->in_patch = subject_of(&p->planning, t->owner ?: t)->in_patch = true;
+        s->has_inserts |= row->item.kind == CHANGE_INSERT;
+        s->ages |= column_bit(planned->age);
+        p->added_bytes += stored_bytes(t, &c->to);
+        p->removed_bytes += stored_bytes(t, &c->from);
+}
+
+static void take_step(planner *p, const row_item *row, bool is_restored) {
+        const row_layout *layout = lineage_layout(row->version);
+        const bool runs_forward = is_branch(p) || is_restored || subject_of(&p->planning, layout->table)->only_inserts,
+                   is_due = runs_forward != is_backward(p),
+                   checks_values = p->pass == DRAFT_FORWARD && !is_restored && lineage_lacks_columns(row->version);
+        crossing planned;
+        p->has_steps[runs_forward] = true;
+        if ((!is_due && !checks_values) || !read_row(p, row, &planned))
+                return;
+        if (checks_values)
+                lineage_check_values(p->lineage, row->version, &row->item, &p->planning.outcome.omitted);
+        planned.is_restored = is_restored;
+        if (!is_branch(p) && !is_restored)
+                planned.change = row_change_inverse(&planned.change);
+        if (is_due && p->pass < FOLLOW)
+                draft(p, row, &planned);
+        else if (is_due)
+                decision_take(&p->decision, &planned);
+}
+
+static void take_row(planner *p, const row_item *row) {
+        const change_item *item = &row->item;
+        const bool of_patch = in_patch(p, item->index);
+        const lineage_role role = lineage_role_of(row->version, item->index, of_patch);
+        const catalog_table *t = lineage_layout(row->version)->table;
+        crossing later;
+        if (p->pass == DRAFT_FORWARD && of_patch)
+                lineage_check_selection(row->version, item->index, &p->planning.outcome.omitted);
+        if (t == NULL)
+                return;
+        subject *s = subject_of(&p->planning, t->owner ?: t);
+        s->is_partial |= of_patch && role != LINEAGE_PATCH;
+        if (p->pass == CONFIRM) {
+                if (s->in_patch || t->is_linked)
+                        fail(p, PLANNER_RETRY, item->index);
+        } else if (p->pass != FOLLOW) {
+                if (role == LINEAGE_PATCH || (role == LINEAGE_RESTORED && item->kind == CHANGE_INSERT && t->is_linked))
+                        take_step(p, row, role == LINEAGE_RESTORED);
+        } else if (role == LINEAGE_KEEP && (s->in_patch || t->is_linked) && read_row(p, row, &later)) {
+                s->is_written_later = subject_of(&p->planning, t)->needs_trial = true;
+                effects_follow(&p->effects, &later, item->origin.last != 0);
+        }
 }
 
 /* NULL: a failure. */
-static piece_table *table_of(planner *p, const change_walk *walk, const change_item *item) {
-        static const piece_table unknown = {0};
-        while (p->failure == PLANNER_WORKING && p->tables.size / sizeof unknown <= item->table)
-                note(p, rq_buf_append(&p->tables, &unknown, sizeof unknown));
-        if (p->failure != PLANNER_WORKING)
+static lineage_version *version_of(planner *p, const change_walk *walk, const change_item *item) {
+        while (is_well(p) && p->tables.size / sizeof(piece_table) <= item->table)
+                note(p, rq_buf_append(&p->tables, &(piece_table) {0}, sizeof(piece_table)));
+        if (!is_well(p))
                 return NULL;
         piece_table *t = (piece_table *) (void *) p->tables.data + item->table;
         const change_table *recorded = change_walk_table(walk, item->table);
-        if (t->version != NULL && t->statements == p->statements)
-                return t;
-        *t = (piece_table) { .statements = p->statements };
-        if (is_surveying(p))
-                note(p, lineage_add_table(p->lineage, walk->in.bytes, recorded, &t->version));
-        else
-                note(p, lineage_find(p->lineage, p->statements, walk->in.bytes, recorded, &t->version));
-        return t->version != NULL ? t : NULL;
-}
-
-static void take_row(planner *p, const change_walk *walk, const change_item *item, rq_buf *out) {
-        const bool of_patch = in_patch(p, item->index);
-        piece_table *t = table_of(p, walk, item);
-        row_change change;
-        if (t == NULL)
-                return;
-        if (is_surveying(p)) {
-                lineage_add_row(t->version, item->index, of_patch);
-                p->patch_rows += of_patch;
-                return;
-        }
-        const lineage_role role = lineage_role_of(t->version, item->index, of_patch);
-        const row_layout *layout = lineage_layout(t->version);
-        if (p->phase == COPY_PATCH && of_patch)
-                lineage_check_selection(t->version, item->index, &p->omitted);
-        if (layout->table == NULL)
-                return;
-        const bool is_restored = role == LINEAGE_RESTORED && item->kind == CHANGE_INSERT && layout->table->is_linked;
-        if (of_patch && role != LINEAGE_PATCH)
-                note(p, layout->table->owner != NULL
-                                ? later_changes_mark_stale(p->later, layout->table->owner, INDEX_UNRELATED)
-                                : later_changes_mark_table(p->later, layout->table, TABLE_PARTIAL));
-        if (!is_restored && role != (p->phase == COPY_PATCH ? LINEAGE_PATCH : LINEAGE_KEEP))
-                return;
-        if (!row_change_read(layout, walk->in.bytes, item, &change)) {
-                note(p, RQ_ECORRUPT);
-                return;
-        }
-        if (p->phase == COPY_PATCH)
-                later_changes_watch(p->later, item, &change);
-        if (role == LINEAGE_PATCH) {
-                lineage_check_values(p->lineage, t->version, item, &p->omitted);
-                put_row(p, walk, item, item->kind, t, out);
-                count_growth(p, &change);
-        } else if (role == LINEAGE_KEEP) {
-                note(p, later_changes_add(p->later, item, &change));
-                if (layout->table->owner != NULL)
-                        note(p, later_changes_mark_table(p->later, layout->table->owner, TABLE_WRITTEN));
-        } else if (p->phase == CONDENSE && later_changes_is_orphan(p->later, &change)) {
-                /* The load has restored it unchecked. Undoing these two deletes it, and restores it by the rules. */
-                put_row(p, walk, item, CHANGE_DELETE, t, out);
-                put_row(p, walk, item, CHANGE_INSERT, t, out);
-        }
+        if (t->version != NULL && t->statements == p->at.statements)
+                return t->version;
+        *t = (piece_table) { .statements = p->at.statements };
+        note(p, lineage_find(p->lineage, t->statements, walk->in.bytes, recorded, &t->version));
+        return t->version;
 }
 
 /* False: the piece continues beyond the range. */
-static bool take_piece(planner *p, rq_buf *out) {
+static bool take_piece(planner *p) {
         RQ_CLEANUP(change_walk_done) change_walk walk = { .in = { .bytes = rq_buf_bytes(&p->piece) } };
-        const size_t start = begin_section(p, PLAN_ROWS, out);
-        change_item item;
+        row_item row;
         rq_err r = RQ_OK;
-        p->tables.size = 0;
-        p->copied_tables = 0;
-        while (p->failure == PLANNER_WORKING && (r = change_walk_next(&walk, &item)) == RQ_OK &&
-               item.index <= p->last) {
-                if (item.index < p->position)
+        p->tables.size = p->rows.size = 0;
+        while (is_well(p) && (r = change_walk_next(&walk, &row.item)) == RQ_OK && row.item.index <= p->last) {
+                if (row.item.index < p->at.index)
                         continue;
-                if (item.kind > CHANGE_DELETE)
-                        take_other(p, &item);
-                else
-                        take_row(p, &walk, &item, out);
+                if (row.item.kind > CHANGE_DELETE) {
+                        take_other(p, &row.item);
+                } else if ((row.version = version_of(p, &walk, &row.item)) == NULL) {
+                        break;
+                } else if (p->pass <= SURVEY_LATER) {
+                        lineage_add_row(row.version, &row.item, p->pass == SURVEY_PATCH);
+                        p->patch_rows += p->pass == SURVEY_PATCH;
+                } else if (is_backward(p)) {
+                        note(p, rq_buf_append(&p->rows, &row, sizeof row));
+                } else {
+                        take_row(p, &row);
+                }
         }
         note(p, r == RQ_EAGAIN ? RQ_OK : r);
-        end_section(p, start, out);
+        for (size_t i = p->rows.size / sizeof row; i-- > 0 && is_well(p);)
+                take_row(p, (const row_item *) (const void *) p->rows.data + i);
         return r == RQ_EAGAIN;
 }
 
-static void fail_as_gone(planner *p) {
-        fail(p, is_branch(p) && p->log == p->request.database ? PLANNER_BASE_GONE : PLANNER_GONE, p->position);
-}
-
-/* Reads one piece. False: the range is at its end. */
-static bool read_piece(planner *p, rq_buf *out) {
+/* False: the pass is at its end. */
+static bool read_piece(planner *p) {
         change_place next;
         change_span span;
         p->piece.size = 0;
-        if (p->piece.capacity > PIECE_BYTES_KEPT)
-                rq_buf_done(&p->piece);
-        if (p->position > p->last)
+        if (is_backward(p) ? p->marks_left == 0 : p->at.index > p->last)
                 return false;
-        const rq_err r = change_log_read(p->log, p->position, &p->place, &next, &p->piece, &span);
+        if (is_backward(p))
+                p->at = ((const position *) (const void *) p->marks.data)[--p->marks_left];
+        const rq_err r = change_log_read(p->log, p->at.index, &p->at.place, &next, &p->piece, &span);
         if (r == RQ_ENOENT)
-                fail_as_gone(p);
-        else if (r != RQ_EAGAIN)
+                fail(p, is_branch(p) && p->log == p->request.database ? PLANNER_BASE_GONE : PLANNER_GONE, p->at.index);
+        else if (r != RQ_EAGAIN || is_backward(p))
                 note(p, r);
-        if (r < 0 || !take_piece(p, out)) {
-                p->position = p->last + 1;
-                return false;
+        if (r >= 0 && p->pass == DRAFT_FORWARD)
+                note(p, rq_buf_append(&p->marks, &p->at, sizeof p->at));
+        if (r < 0 || !take_piece(p)) {
+                p->at.index = p->last + 1;
+                return is_backward(p);
         }
-        p->place = next;
-        if (span.last > p->position)
-                p->position = span.last <= p->last ? span.last : p->last;
+        p->at.place = next;
+        if (span.last > p->at.index)
+                p->at.index = span.last <= p->last ? span.last : p->last;
         return true;
 }
 
-/* --- phases -------------------------------------------------------------------------------------- */
+/* --- between the passes ---------------------------------------------------------------------------- */
 
-static void read_catalog(planner *p) {
+/* The catalog may be newer than the survey. A later pass then meets the schema change, and fails. */
+static void end_survey(planner *p) {
+        planning *all = &p->planning;
         sqlite3 *db = NULL;
-        note(p, files_open_reader(p->request.files, &db));
-        if (db == NULL)
-                return;
-        int code = sqlite3_exec(db, "BEGIN", NULL, NULL, NULL);
-        if (code == SQLITE_OK)
-                code = catalog_read(db, &p->now);
-        note(p, code == SQLITE_OK ? RQ_OK : code == SQLITE_NOMEM ? RQ_ENOMEM : RQ_EIO);
-        (void) sqlite3_close(db);
-}
-
-/* The catalog may be newer than the survey. The last pass then meets the schema change, and fails. */
-static void end_survey(planner *p, rq_buf *out) {
+        lineage_result t;
         p->surveyed = p->last;
-        read_catalog(p);
-        if (p->failure == PLANNER_WORKING)
-                note(p, lineage_resolve(p->lineage, &p->now, p->filter));
-        if (p->failure != PLANNER_WORKING)
-                return;
-        p->later = later_changes_new(&p->now, &p->origin, p->patch_rows, p->request.has_rules);
-        if (p->later == NULL) {
-                note(p, RQ_ENOMEM);
-                return;
-        }
-        put_numbers(p, PLAN_ORIGIN, (const uint64_t[]) { p->origin.first, p->origin.last, p->origin.branch }, 3, out);
+        p->has_migrations = p->at.statements > 0;
+        note(p, files_open_snapshot(p->request.files, &db));
+        if (db != NULL)
+                note(p, connection_error(catalog_read(db, &all->now)));
+        (void) sqlite3_close(db);
+        all->subjects = calloc((size_t) all->now.table_count + 1, sizeof *all->subjects);
+        note(p, all->subjects == NULL ? RQ_ENOMEM : is_well(p) ? lineage_resolve(p->lineage, &all->now, p->filter) : 0);
+        effects_init(&p->effects, all, p->patch_rows);
+        for (size_t cursor = 0; is_well(p) && lineage_next(p->lineage, &cursor, &t);)
+                if (t.table != NULL)
+                        *subject_of(all, t.table) = (subject) {
+                                .only_inserts = !is_branch(p) && t.only_deletes && t.table->owner == NULL,
+                                .is_new = t.is_new, .is_replaced = t.has_predecessor, .is_restored = t.is_restored,
+                        };
 }
 
-static planner_state put_facts(planner *p, bool finish, rq_buf *out) {
-        const bool ends = finish && out->size == 0 && later_changes_pending_bytes(p->later) <= FACTS_BYTES;
-        const size_t start = begin_section(p, PLAN_FACTS, out);
-        note(p, later_changes_take(p->later, FACTS_BYTES, out));
-        end_section(p, start, out);
-        if (ends)
-                put_numbers(p, PLAN_END, &p->last, 1, out);
-        if (later_changes_pending_bytes(p->later) > 0)
-                return PLANNER_WORKING;
-        return ends ? PLANNER_FINISHED : PLANNER_CAUGHT_UP;
+static void list_tables(planner *p) {
+        const undo_outcome *o = &p->planning.outcome;
+        lineage_result t;
+        for (size_t cursor = 0; lineage_next(p->lineage, &cursor, &t);) {
+                const char *suffix = t.is_shadow ? strrchr(t.name, '_') : NULL;
+                char name[UNDO_NAME_BYTES + 1];
+                (void) snprintf(name, sizeof name, "%.*s", suffix != NULL ? (int) (suffix - t.name) : -1, t.name);
+                for (uint32_t i = 0; i < o->listed && t.problem != NULL; i++)
+                        t.problem = strcmp(o->left[i].table, name) != 0 ? t.problem : NULL;
+                if (t.problem != NULL)
+                        (void) planning_report(&p->planning, name, NULL, NULL, t.problem);
+        }
+}
+
+static void begin_attempt(planner *p, const rq_buf *out) {
+        undo_outcome *o = &p->planning.outcome;
+        p->attempts++;
+        o->left_count = o->listed = 0;
+        list_tables(p);
+        decision_begin_attempt(&p->decision);
+        p->script_at = p->written_bytes + out->size;
+        begin_pass(p, DECIDE_FORWARD);
+}
+
+/* AUTOINCREMENT promises never to reuse an id, so even a strict undo keeps its counters. */
+static void name_counters(planning *p, sqlite3 *db) {
+        for (const catalog_table *t = p->now.tables; t < p->now.tables + p->now.table_count; t++) {
+                const subject *s = subject_of(p, t);
+                int counts = 0;
+                for (uint32_t i = 0; s->has_inserts && s->attempt.is_written && i < t->column_count; i++)
+                        if (t->columns[i].in_key && t->rowid_is_key && t->owner == NULL)
+                                (void) sqlite3_table_column_metadata(db, "main", t->name, t->columns[i].name, NULL,
+                                                                     NULL, NULL, NULL, &counts);
+                if (counts != 0)
+                        omissions_add(&p->outcome.omitted,
+                                      (omission) { .kind = OMITTED_AUTOINCREMENT, .name = rq_bytes_text(t->name) });
+        }
+}
+
+static void conclude(planner *p, bool is_decided) {
+        undo_outcome *o = &p->planning.outcome;
+        sqlite3 *db = trial_connection(p->decision.trial);
+        char others[64] = "";
+        if (!is_branch(p) || o->left_count == 0)
+                virtual_tables_finish(&p->planning, db, &p->decision.script);
+        if (is_branch(p))
+                omissions_done(&o->omitted);
+        if (o->left_count > 1)
+                (void) snprintf(others, sizeof others, " (and %" PRIu64 " more)", o->left_count - 1);
+        o->is_incomplete = p->request.is_strict && !is_branch(p) && o->left_count + omissions_count(&o->omitted) > 0;
+        if (o->is_incomplete)
+                (void) snprintf(o->problem, sizeof o->problem, "the listed changes cannot be reverted, and the undo is "
+                                "strict. Resolve them, or repeat the undo without strict");
+        else if (is_branch(p) && o->left_count > 0)
+                (void) snprintf(o->problem, sizeof o->problem, "the branch conflicts with the database: %.80s%s%.100s: "
+                                "%.160s%s. Repeat the work on a new branch", o->left->table,
+                                o->left->row[0] != '\0' ? ", row " : "", o->left->row, o->left->why, others);
+        else if (!is_decided)
+                (void) snprintf(o->problem, sizeof o->problem, "skipped rows have too many levels of children");
+        else if (!is_branch(p))
+                name_counters(&p->planning, db);
+        p->result_at = p->written_bytes + plan_put_result(&p->decision.script, &p->origin, p->script_at);
+        note(p, o->omitted.error);
+        p->decision.trial = trial_free(p->decision.trial);
+        begin_pass(p, CONFIRM);
+}
+
+static planner_state end_pass(planner *p, bool finish, rq_buf *out) {
+        if (p->pass == SURVEY_LATER)
+                end_survey(p);
+        if (p->pass == DRAFT_FORWARD)
+                omissions_end(&p->planning.outcome.omitted);
+        if (p->pass == FOLLOW) {
+                if (!finish)
+                        return PLANNER_CAUGHT_UP;
+                p->followed = p->at;
+                p->decision.trial = trial_new(p->request.files, &p->effects);
+                if (p->decision.trial == NULL)
+                        return PLANNER_WORKING;
+                virtual_tables_begin(&p->planning, trial_connection(p->decision.trial));
+                begin_attempt(p, out);
+        } else if (p->pass == DECIDE_BACKWARD) {
+                const bool is_decided = decision_end_attempt(&p->decision);
+                if (is_decided || p->attempts == ATTEMPTS_MAX)
+                        conclude(p, is_decided);
+                else
+                        begin_attempt(p, out);
+        } else if (p->pass == CONFIRM) {
+                if (p->written_bytes + out->size - p->flushed_bytes > LAST_CHUNK_BYTES)
+                        return PLANNER_CAUGHT_UP;
+                note(p, change_put_word(out, p->result_at) ?: change_put_word(out, p->last));
+                return PLANNER_FINISHED;
+        } else {
+                begin_pass(p, (pass) (p->pass + 1));
+        }
+        return PLANNER_WORKING;
 }
 
 planner_state planner_step(planner *p, const change_filter *filter, bool finish, rq_buf *out) {
         planner_state state = PLANNER_WORKING;
+        const rq_err before = p->planning.outcome.error;
         p->filter = filter;
-        if (p->phase == CONDENSE && p->position > p->last)
+        p->draft.out = p->decision.script.out = out;
+        if ((p->pass == FOLLOW || p->pass == CONFIRM) && p->at.index > p->last)
                 p->last = change_log_span_get(p->log).newest;
-        for (size_t bytes = 0; p->failure == PLANNER_WORKING && state == PLANNER_WORKING && bytes < STEP_READ_BYTES &&
-                               out->size < filter->bytes_max; bytes += p->piece.size) {
-                if (read_piece(p, out) || p->failure != PLANNER_WORKING)
-                        continue;
-                if (p->phase == CONDENSE) {
-                        state = put_facts(p, finish, out);
-                        continue;
-                }
-                if (p->phase == SURVEY_LATER)
-                        end_survey(p, out);
-                else if (p->phase == COPY_PATCH)
-                        put_notes(p, out);
-                if (p->phase == COPY_PATCH && p->request.has_rules)
-                        put_rules(p, out);
-                begin_phase(p, (phase) (p->phase + 1));
-        }
-        return p->failure != PLANNER_WORKING ? p->failure : state;
+        for (size_t bytes = 0; is_well(p) && state == PLANNER_WORKING && bytes < STEP_READ_BYTES &&
+                               out->size < filter->bytes_max; bytes += p->piece.size)
+                if (!read_piece(p) && is_well(p))
+                        state = end_pass(p, finish, out);
+        p->written_bytes += out->size;
+        if (state == PLANNER_CAUGHT_UP)
+                p->flushed_bytes = p->written_bytes;
+        const rq_err r = p->planning.outcome.error;
+        if (r < 0 && r != RQ_EFULL && before >= 0)
+                (void) rq_log_error(r, "Cannot prepare an undo or the changes of a branch");
+        return r == RQ_EFULL ? PLANNER_TOO_MANY : r < 0 ? PLANNER_RETRY : p->failure ?: state;
 }

@@ -8,14 +8,11 @@
 
 #include "base/checksum.h"
 #include "changes/sqlite_rows.h"
-#include "undo/plan_format.h"
 
 rq_err row_layout_init(row_layout *layout, const catalog_table *table, const change_table *recorded) {
         const uint32_t count = (uint32_t) recorded->columns;
         *layout = (row_layout) {
                 .table = table, .count = count, .has_rowids = (recorded->flags & SQLITE_TABLE_NO_ROWID) == 0,
-                .converts = (recorded->flags & PLAN_TABLE_CONVERTS) != 0,
-                .rechecks = (recorded->flags & PLAN_TABLE_RECHECKS) != 0,
                 .texts = calloc(2 * (size_t) table->column_count + 1, sizeof *layout->texts),
                 .positions = calloc((size_t) count + 1, sizeof *layout->positions),
                 .stable = calloc((size_t) table->column_count + 1, sizeof *layout->stable),
@@ -44,10 +41,6 @@ void row_layout_done(row_layout *layout) {
 
 bool row_has_value(const catalog_table *t, const change_cell *cells, uint32_t column) {
         return !t->columns[column].generated && cells[column].kind != VALUE_ABSENT;
-}
-
-bool row_lacks_value(const catalog_table *t, const change_cell *cells, uint32_t column) {
-        return !t->columns[column].generated && cells[column].kind == VALUE_ABSENT;
 }
 
 static uint64_t bits_of(double real) {
@@ -124,19 +117,6 @@ uint64_t row_content_hash(const row_layout *layout, const change_cell *cells) {
                 if (layout->stable[i] && !layout->table->columns[i].generated)
                         hash = row_cell_hash(hash, &cells[i]);
         return hash;
-}
-
-bool row_needs_place(const row_layout *layout, const row_image *row) {
-        if (row->cells == NULL || row->has_key || layout->converts || layout->table->rowid_name == NULL)
-                return false;
-        for (uint32_t i = 0; i < layout->table->column_count; i++)
-                if (!layout->stable[i] && !layout->table->columns[i].generated)
-                        return true;
-        return false;
-}
-
-uint64_t row_place(const row_layout *layout, int64_t rowid) {
-        return rq_hash_mix(rq_hash_mix(layout->table->hash, UINT64_MAX), (uint64_t) rowid);
 }
 
 static row_image identify(const row_layout *layout, const change_cell *recorded, change_cell *cells, int64_t rowid) {

@@ -1,9 +1,9 @@
-/* Row identity, for undo and branch apply alike (docs/decisions/0106-row-identity.md).
+/* Recorded rows in terms of the current columns, and the hashes by which they are recognized.
  *
  * A row is identified by its primary key. A row of a table without one, or with NULL in its key, is identified by its
  * content. The rowid is never an identity unless it is the primary key.
  *
- * The planner and the executor exchange these hashes through the log, so they are part of the plan format. Pure. */
+ * The plans of versions 0.4 and 0.5 contain these hashes, so they must not change. Pure. */
 #ifndef RQ_STORE_ROW_IDENTITY_H
 #define RQ_STORE_ROW_IDENTITY_H
 
@@ -17,7 +17,7 @@ typedef struct row_layout {
         const catalog_table *table;
         bool has_rowids;
         bool converts;        /* a migration may have changed the types of columns since */
-        bool rechecks;        /* its steps come in pairs, which delete and insert one row of a restored table */
+        bool rechecks;        /* for undo_released/: its steps come in pairs, for one row of a restored table */
         uint32_t count;       /* recorded columns */
         int *positions;       /* of each recorded column in `table`; -1: it no longer exists */
         bool *stable;         /* for each column of `table`: it existed throughout the history in question */
@@ -52,8 +52,6 @@ bool row_layout_gives_value(const row_layout *layout, change_kind kind, bool inv
 
 /* Whether the cell is a recorded value of a column that can be written. */
 bool row_has_value(const catalog_table *t, const change_cell *cells, uint32_t column);
-/* Whether the table has gained such a column since the cells were recorded. */
-bool row_lacks_value(const catalog_table *t, const change_cell *cells, uint32_t column);
 /* Whether an update gives such a column another value. */
 bool row_change_writes(const row_change *c, uint32_t column);
 bool row_cells_match(const change_cell *a, const change_cell *b);
@@ -61,12 +59,6 @@ bool row_cells_match(const change_cell *a, const change_cell *b);
 uint64_t row_cell_hash(uint64_t hash, const change_cell *cell);
 /* Over the stable columns. */
 uint64_t row_content_hash(const row_layout *layout, const change_cell *cells);
-
-/* Whether rows that differ in an added column may have this row's identity, so that its rowid matters. After a rebuild
- * it means nothing. */
-bool row_needs_place(const row_layout *layout, const row_image *row);
-/* The hash of a rowid of the table. */
-uint64_t row_place(const row_layout *layout, int64_t rowid);
 
 /* The parent key that a row of the link's child refers to, or that a row of its parent has. Equal for a child and its
  * parent. 0: there is none, or no row. */
