@@ -492,6 +492,10 @@ rq_err change_json_write(rq_bytes piece, bool goes_on, const change_filter *filt
                         check(&w, change_get_origin(&w.in, &(change_origin) {0}));
                         continue;
                 }
+                if (kind == CHANGE_CROSSING) {
+                        check(&w, change_get_word(&w.in, &(uint64_t) {0}));
+                        continue;
+                }
                 if (kind == CHANGE_STATE) {
                         check(&w, change_get_state(&w.in, &(rq_bytes) {0}, &(change_state) {0}));
                         continue;

@@ -12,7 +12,7 @@
 #define CONVERTED_TEXT "a migration has changed the row with this key: it may be another row"
 #define AMBIGUOUS_TEXT "several rows have these values, and differ only in columns that were added since"
 
-enum { OF_EXISTENCE = 1 }; /* in a REPORT, whose other bits are its number */
+enum { OF_INSERT = 1 }; /* in a REPORT, whose other bits are its number */
 
 static uint64_t get(const decision *d, effect kind, uint64_t key) {
         return key != 0 ? effects_get(d->effects, kind, key, 0) : 0;
@@ -245,12 +245,18 @@ static void note_skipped(decision *d, uint64_t refused) {
                 learn(d, IS_HELD, d->row);
         if (c->from.cells != NULL && !c->from.has_key && (s->ages & (column_bit(d->planned->age) - 1)) != 0)
                 learn(d, IS_HELD, t->hash);
+        for (uint32_t i = 0; d->continues && i <= t->column_count; i++) {
+                if (!d->kept[i] || is_crossed(d, i))
+                        continue;
+                effects_set(d->effects, IS_REFUSED, rq_hash_mix(0, d->step.name), i, 1);
+                set(d, REFUSALS, d->row, get(d, REFUSALS, d->row) + 1);
+        }
         if (get(d, REPORT, d->row) != 0)
                 return;
         const uint64_t report = planning_report(d->planning, (t->owner ?: t)->name, t,
                                                 c->from.cells != NULL ? &c->from : &c->to, d->why);
         if (d->continues)
-                set(d, REPORT, d->row, report * 2 + (is_update(c) || t->owner != NULL ? 0 : OF_EXISTENCE));
+                set(d, REPORT, d->row, report * 2 + (c->from.cells == NULL && t->owner == NULL ? OF_INSERT : 0));
 }
 
 /* --- steps ------------------------------------------------------------------------------------------ */
@@ -261,6 +267,18 @@ static void begin_step(decision *d) {
         for (uint32_t i = 0; i <= count; i++) {
                 d->pending[i] = step_writes(&d->step.change, i);
                 d->kept[i] = false;
+        }
+}
+
+/* An earlier run has made that part of the step. Or this run has refused its opposite, which is then no loss. */
+static void leave_crossed_columns(decision *d) {
+        const uint64_t name = rq_hash_mix(0, d->step.name);
+        for (uint32_t i = 0; i <= table_of(d)->column_count; i++) {
+                if (!d->pending[i] || !is_crossed(d, i))
+                        continue;
+                leave_column(d, i);
+                set(d, REFUSALS, d->row, get(d, REFUSALS, d->row) - effects_get(d->effects, IS_REFUSED, name, i));
+                effects_set(d->effects, IS_REFUSED, name, i, 0);
         }
 }
 
@@ -290,9 +308,11 @@ static void check_restored_row(decision *d, const crossing *insert) {
         } else if (!is_orphan) {
                 (void) snprintf(d->why, sizeof d->why, "%s", why);
         }
-        d->continues = true;
-        if (d->why[0] != '\0')
-                note_skipped(d, 0);
+        if (d->why[0] == '\0')
+                return;
+        note_skipped(d, 0);
+        set(d, REPORT, d->row, d->planning->reports * 2);
+        set(d, REFUSALS, d->row, 1);
 }
 
 /* Returns the columns that it has refused for another reason than a later change of their own. */
@@ -336,17 +356,16 @@ void decision_take(decision *d, const crossing *planned) {
         d->planned = planned;
         d->row = effects_trace(d->effects, planned, &d->continues);
         begin_step(d);
-        for (uint32_t i = 0; i <= t->column_count; i++)
-                if (d->pending[i] && is_crossed(d, i))
-                        leave_column(d, i);
-        const uint64_t refused = any(d, d->pending) ? judge(d) : 0, report = get(d, REPORT, d->row);
+        leave_crossed_columns(d);
+        const bool is_open = any(d, d->pending);
+        const uint64_t refused = is_open ? judge(d) : 0, report = get(d, REPORT, d->row);
         const bool is_made = any(d, d->pending);
         if (is_made)
                 note_made(d);
         if (d->why[0] != '\0') {
                 note_skipped(d, refused);
-        } else if (!is_made && !is_update(&planned->change) && (report & OF_EXISTENCE) != 0) {
-                planning_withdraw(d->planning, report / 2); /* the two steps add up to nothing */
+        } else if (report != 0 && (get(d, REFUSALS, d->row) == 0 || (is_open && !is_made && report % 2 == OF_INSERT))) {
+                planning_withdraw(d->planning, report / 2); /* its steps add up to nothing */
                 set(d, REPORT, d->row, 0);
         }
         const crossing unmade = { row_change_inverse(&planned->change), planned->name, planned->age, true, false };

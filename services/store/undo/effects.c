@@ -82,11 +82,24 @@ static uint64_t handle_of(const crossing *c, const row_image *row) {
 
 static uint64_t link_hash(uint64_t key, bool of_child) { return key != 0 && of_child ? rq_hash_mix(key, 1) : key; }
 
+/* Whether a further foreign key refers to the same columns. */
+static bool shares_parent_key(const catalog *now, const catalog_link *link) {
+        for (const catalog_link *other = link + 1; other < now->links + now->link_count; other++) {
+                bool is_same = other->parent == link->parent && other->column_count == link->column_count;
+                for (uint32_t i = 0; is_same && i < link->column_count; i++)
+                        is_same = other->columns[i].parent == link->columns[i].parent;
+                if (is_same)
+                        return true;
+        }
+        return false;
+}
+
 bool link_end_next(const catalog *now, const row_change *c, link_end *end) {
         while (c->layout->table->is_linked && end->cursor < 2 * now->link_count) {
                 end->link = &now->links[end->cursor / 2];
                 end->of_child = end->cursor++ % 2 == 1;
-                if ((end->of_child ? end->link->child : end->link->parent) != c->layout->table)
+                if ((end->of_child ? end->link->child : end->link->parent) != c->layout->table ||
+                    (!end->of_child && shares_parent_key(now, end->link)))
                         continue;
                 end->from = row_link_hash(end->link, end->of_child, c->from.cells);
                 end->to = row_link_hash(end->link, end->of_child, c->to.cells);
@@ -194,9 +207,11 @@ void effects_add(effects *e, const crossing *added, uint64_t row, const bool *co
         }
         toggle(e, OF_ROW, row, 0, whole);
         toggle(e, IS_ABSENT, row, 0, !is_update);
-        for (const row_image *r = &c->from; c->layout->converts && r <= &c->to; r++)
-                if (!r->has_key && effects_is_watched(e, r->identity))
-                        toggle(e, OF_EQUALS, r->identity, added->age, rq_hash_mix(name, r->identity));
+        for (int i = 0; c->layout->converts && i <= (c->from.identity != c->to.identity); i++) {
+                const row_image *image = i == 0 ? &c->from : &c->to;
+                if (!image->has_key && effects_is_watched(e, image->identity))
+                        toggle(e, OF_EQUALS, image->identity, added->age, name);
+        }
 }
 
 /* Returns the row that changes. A module replaces a row to update it, so there the handle is the row. */

@@ -30,6 +30,7 @@ typedef enum effect {
         IS_CONTESTED,   /* parent key: it is in `contested` */
         /* For decision.c, during an attempt: */
         MADE, REPORT,   /* row: the column_bit() of its steps so far; its entry in the list */
+        IS_REFUSED, REFUSALS, /* name, column: its step was refused; row: how many of these still count */
         PASSED, FILLED, VACATED, /* parent key, by steps: the XOR of its rows; arrivals less departures; any of these */
         /* and for all further attempts: */
         IS_HELD,        /* row, or table: none of its steps is made */
@@ -73,7 +74,7 @@ uint64_t effects_trace(effects *e, const crossing *planned, bool *ret_continues)
 void effects_add(effects *e, const crossing *added, uint64_t row, const bool *columns);
 void effects_add_links(effects *e, const crossing *added, uint64_t row, const bool *columns);
 
-/* One end of a foreign key in a change's table. */
+/* One end of a foreign key in a change's table. A parent key counts once, however many refer to it. */
 typedef struct link_end {
         uint32_t cursor;
         const catalog_link *link;

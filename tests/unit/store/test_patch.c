@@ -146,6 +146,16 @@ static const scenario scenarios[] = {
                 JARS, "UPDATE jar SET price = 0", "UPDATE jar SET price = 5", "UPDATE jar SET price = 0",
                 "UPDATE jar SET price = 6", "UPDATE jar SET price = 7", "UNDO 5", "UNDO 4", "UNDO 1",
                 "LEFT price was changed since", "SELECT sum(price) FROM jar => 0" } },
+        { "a parent key that two tables refer to", {
+                SHOP "; CREATE TABLE visit(customer REFERENCES customer)", "DELETE FROM bill",
+                "DELETE FROM customer WHERE id = 2", "UNDO 1", "LEFT its parent", BILLS "for ida|ida" } },
+        { "an added column of rows without a key was filled after a rebuild", {
+                "CREATE TABLE t(a)", "INSERT INTO t VALUES(1)", REBUILD("t", "a", "*"),
+                "ALTER TABLE t ADD b; UPDATE t SET b = 'mine'", "UNDO 1", "LEFT changed since",
+                "SELECT * FROM t => 1|mine" } },
+        { "a range with an update and its undo, and a later write", {
+                JARS, "UPDATE jar SET price = 0", "UNDO 1", "UPDATE jar SET price = 9 WHERE label = 'a'", "UNDO 1 2",
+                "LEFT", "SELECT * FROM jar => a|9 b|2 c|3" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
