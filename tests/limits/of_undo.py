@@ -79,7 +79,7 @@ def largest_undo(c):
 
 
 def rows_that_an_undo_skips(c):
-    for changed in (1000000, 8010000):
+    for changed in (1000000, 12010000):
         node = c.single()
         index = write(node, "INSERT INTO t SELECT i, 0 FROM " + numbers(changed + 1))
         write(node, "UPDATE t SET v = 1 WHERE id <= %d" % changed)

@@ -354,8 +354,14 @@ void decision_take(decision *d, const crossing *planned) {
                 return;
         }
         d->planned = planned;
-        d->row = effects_trace(d->effects, planned, &d->continues);
         begin_step(d);
+        if (!subject_of(d->planning, t)->needs_trial && (!t->is_linked || d->contested == 0) && is_drafted) {
+                d->continues = false; /* nothing stands in the way, so its rows need no memory */
+                note_made(d);
+                plan_put_from_draft(&d->script, true);
+                return;
+        }
+        d->row = effects_trace(d->effects, planned, &d->continues);
         leave_crossed_columns(d);
         const bool is_open = any(d, d->pending);
         const uint64_t refused = is_open ? judge(d) : 0, report = get(d, REPORT, d->row);

@@ -115,14 +115,19 @@ bool link_end_is_in(const link_end *end, const row_change *c, const bool *column
         return (c->from.cells == NULL || c->to.cells == NULL) && columns[c->layout->table->column_count];
 }
 
-void effects_watch(effects *e, const crossing *planned) {
+void effects_watch(effects *e, const crossing *planned, const uint8_t *uses) {
         const row_change *c = &planned->change;
+        uint64_t *columns = &subject_of(e->planning, c->layout->table)->columns;
         const uint64_t from = handle_of(planned, &c->from), to = handle_of(planned, &c->to);
+        for (uint32_t i = 0; from != 0 && i < c->layout->table->column_count; i++)
+                *columns |= (uses[i] & (to != 0 ? UINT8_MAX : USE_KEY)) != 0 ? column_bit(i) : 0;
         watch(e, from);
         watch(e, to != from ? to : 0);
         watch(e, from != c->from.identity ? c->from.identity : 0);
         watch(e, to != c->to.identity ? c->to.identity : 0);
         for (link_end end = {0}; link_end_next(&e->planning->now, c, &end);) {
+                for (uint32_t i = 0; i < end.link->column_count; i++)
+                        *columns |= column_bit(link_end_column(&end, i));
                 watch(e, end.from != end.to ? link_hash(end.from, end.of_child) : 0);
                 watch(e, end.from != end.to ? link_hash(end.to, end.of_child) : 0);
         }
@@ -192,7 +197,7 @@ void effects_add_links(effects *e, const crossing *added, uint64_t row, const bo
 void effects_add(effects *e, const crossing *added, uint64_t row, const bool *columns) {
         const row_change *c = &added->change;
         const uint32_t count = c->layout->table->column_count;
-        const uint64_t name = rq_hash_mix(0, added->name);
+        const uint64_t name = rq_hash_mix(0, added->name), watched = subject_of(e->planning, c->layout->table)->columns;
         const bool is_update = c->from.cells != NULL && c->to.cells != NULL;
         uint64_t whole = 0, crossed = 0;
         effects_add_links(e, added, row, columns);
@@ -200,7 +205,7 @@ void effects_add(effects *e, const crossing *added, uint64_t row, const bool *co
                 if (columns != NULL ? columns[i] : step_writes(c, i)) {
                         crossed |= column_bit(i);
                         whole ^= i < count || !is_update ? rq_hash_mix(name, i) : 0; /* a rowid is no value */
-                        toggle(e, OF_VALUE, row, i, i < count ? name : 0);
+                        toggle(e, OF_VALUE, row, i, i < count && (watched & column_bit(i)) != 0 ? name : 0);
                 }
                 if (i % 64 == 63 || i == count) /* only a step can cancel what a step has crossed */
                         toggle(e, CROSSED, name, i / 64, added->is_by_plan ? RQ_TAKE(crossed, 0) : 0);

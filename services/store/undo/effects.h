@@ -59,8 +59,8 @@ bool effects_learn(effects *e, effect kind, uint64_t key);
 /* Rowids are stored so that 0 stands for none. */
 static inline uint64_t stored_rowid(int64_t rowid) { return (uint64_t) rowid ^ UINT64_C(0x9e3779b97f4a7c15); }
 
-/* First, each step of the patch. */
-void effects_watch(effects *e, const crossing *planned);
+/* First, each step of the patch, with its USE_* bits. */
+void effects_watch(effects *e, const crossing *planned, const uint8_t *uses);
 bool effects_is_watched(const effects *e, uint64_t identity);
 /* Whether a step changes a child's reference to this key, or else who has it. */
 bool effects_is_link_watched(const effects *e, uint64_t parent_key, bool of_child);

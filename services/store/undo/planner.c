@@ -191,7 +191,7 @@ static void draft(planner *p, const row_item *row, const crossing *planned) {
         subject *s = subject_of(&p->planning, t);
         if (!step_describe(&p->decision.step, planned))
                 return;
-        effects_watch(&p->effects, planned);
+        effects_watch(&p->effects, planned, p->decision.step.uses);
         s->needs_trial |= c->layout->converts || p->has_migrations || t->owner != NULL;
         if (planned->is_restored)
                 return;

@@ -17,6 +17,7 @@ typedef struct subject {
         bool is_partial;       /* some of its changes in the range are not in the patch */
         bool is_written_later;
         bool is_exact;         /* a virtual table whose shadow tables are patched completely */
+        uint64_t columns;      /* the column_bit() of those whose later changes matter one by one */
         uint64_t ages;         /* a bit for each age of its steps */
         struct {
                 bool is_written, has_new_rows; /* the latter: rows were inserted or deleted */

@@ -392,10 +392,11 @@ static void test_scenario(void **state) {
 
 static bench *with_a_mistake(uint64_t *ret_index) {
         bench *b = started_at(RECORD_FEATURE_LEVEL);
-        entry(b, SHOP, JARS, LOG);
+        entry(b, SHOP, JARS, LOG, NOTES);
         *ret_index = b->next_index;
-        entry(b, "DELETE FROM bill", "UPDATE jar SET price = x'00'", "UPDATE log SET n = 1.5", "DELETE FROM customer");
-        entry(b, "INSERT INTO customer VALUES(2, 'new')");
+        entry(b, "DELETE FROM bill", "UPDATE jar SET price = x'00'", "UPDATE log SET n = 1.5", "DELETE FROM customer",
+              "DELETE FROM jar WHERE label = 'c'", "PRAGMA user_version = 7");
+        entry(b, "INSERT INTO customer VALUES(2, 'new')", "INSERT INTO jar VALUES('d', 4)");
         run(b);
         return b;
 }
@@ -456,6 +457,43 @@ static rq_buf read_sample(const char *path) {
         return sample;
 }
 
+/* Plans are in the log, so later versions must execute this one with the same outcome. */
+static void test_golden_plan(void **state) {
+        static const char *const checks[] = {
+                BILLS "for ida|ida", "SELECT rowid, * FROM jar => 1|a|1 2|b|2 3|d|4 4|c|3",
+                "SELECT * FROM log => x|1 x|1 y|2", "SELECT rowid FROM f('c') => 4",
+        };
+        uint64_t index;
+        bench *b = with_a_mistake(&index);
+        rq_buf plan = read_sample(RQ_GOLDEN_DIR "/plan-v2.bin");
+        (void) state;
+        load(b, &plan);
+        assert_answers(b, "J{\"results\":[{\"rows_affected\":9},{\"columns\":[\"table\",\"row\",\"why\"],"
+                          "\"types\":[\"text\",\"text\",\"text\"],\"values\":[[\"bill\",\"1\",\"its parent in customer "
+                          "is gone, or another row has that key now\"],[\"customer\",\"2\",\"another row has its key "
+                          "now\"]]}],\"omitted\":[{\"kind\":\"pragma\",\"name\":\"user_version\",\"index\":3,"
+                          "\"why\":\"it was 0 before. Set it with PRAGMA\"}]\n");
+        for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
+                check_rows(b, checks[i], strstr(checks[i], " => "));
+        rq_buf_done(&plan);
+        bench_free(b);
+}
+
+/* Later versions must recognize what the recorded undo has cancelled. */
+static void test_golden_crossing(void **state) {
+        rq_buf piece = read_sample(RQ_GOLDEN_DIR "/changes-v1-crossing.bin");
+        change_walk walk = { .in = { .bytes = rq_buf_bytes(&piece) } };
+        change_item item;
+        (void) state;
+        for (uint64_t sequence = 1; sequence <= 8; sequence += 7) {
+                assert_int_equal(change_walk_next(&walk, &item), RQ_OK);
+                assert_true(item.kind == CHANGE_INSERT && item.origin.first == 3);
+                assert_int_equal(item.crossing, rq_hash_mix(0, 3) + sequence);
+        }
+        change_walk_done(&walk);
+        rq_buf_done(&piece);
+}
+
 static void test_golden_state(void **state) {
         rq_buf piece = read_sample(RQ_GOLDEN_DIR "/changes-v1-state.bin");
         change_walk walk = { .in = { .bytes = rq_buf_bytes(&piece) } };
@@ -473,10 +511,12 @@ static void test_golden_state(void **state) {
 
 int main(void) {
         enum { COUNT = sizeof scenarios / sizeof scenarios[0] };
-        struct CMUnitTest tests[COUNT + 4] = {
+        struct CMUnitTest tests[COUNT + 6] = {
                 [COUNT] = cmocka_unit_test(test_a_write_after_the_plan),
                 cmocka_unit_test(test_changes_of_version_0_3_are_refused),
                 cmocka_unit_test(test_damage),
+                cmocka_unit_test(test_golden_plan),
+                cmocka_unit_test(test_golden_crossing),
                 cmocka_unit_test(test_golden_state),
         };
         for (size_t i = 0; i < COUNT; i++)
