@@ -60,8 +60,9 @@ bool lineage_lacks_columns(const lineage_version *v);
  * are gone. If a new column may have their values, that is also a problem of the table. */
 void lineage_check_values(const lineage *l, lineage_version *v, const change_item *item, omissions *omitted);
 
-/* Iteration over all tables, from *cursor = 0 on. False: the end. The results are borrowed. */
+/* Iteration over all tables, from {0} on. False: the end. The results are borrowed. */
 typedef struct lineage_result {
+        const struct track *track;
         const char *name;
         const catalog_table *table; /* NULL: it no longer exists */
         const char *problem;        /* why the patch can't give it its complete former content, or NULL */
@@ -71,6 +72,6 @@ typedef struct lineage_result {
         bool only_deletes;          /* in the patch */
         bool is_new;                /* it was created during or after the patch */
 } lineage_result;
-bool lineage_next(const lineage *l, size_t *cursor, lineage_result *ret_result);
+bool lineage_next(const lineage *l, lineage_result *result);
 
 #endif

@@ -1,9 +1,7 @@
 /* Resolves the followed tables against the current catalog: row layouts, the role of each change, and problems. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "base/cleanup.h"
 #include "undo/lineage_private.h"
 
 #define HOW_TO_GET_IT "rqctl dump FILE TABLE --as-of %" PRIu64 " saves it as it was"
@@ -50,11 +48,10 @@ static void resolve_track(lineage *l, track *t, const change_filter *filter) {
         t->is_wanted = is_wanted(filter, t->name, t->table);
         if (t->table == NULL || t->table->kind == CATALOG_VIRTUAL)
                 return;
-        RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
+        track_begin_columns(t);
         for (uint32_t i = 0; i < t->table->column_count; i++)
-                note(l, rq_buf_append(&names, (void *) &t->table->columns[i].name, sizeof(char *)));
-        if (l->error >= 0)
-                track_describe(l, t, (char **) (void *) names.data, t->table->column_count, NULL);
+                (void) track_name_column(l, t, t->table->columns[i].name);
+        track_end_columns(t);
 }
 
 static void resolve_layout(lineage *l, lineage_version *v) {
@@ -66,9 +63,11 @@ static void resolve_layout(lineage *l, lineage_version *v) {
         note(l, row_layout_init(&v->layout, t->table, &v->recorded));
         v->layout.converts = t->is_converted;
         for (uint32_t i = 0; i < v->layout.count; i++) {
-                const column *c = column_at(t, v->columns[i]);
-                v->layout.positions[i] = c->exists ? catalog_column_of(t->table, c->name) : -1;
-                found += v->layout.positions[i] >= 0;
+                const column *c = v->columns[i];
+                const int position = v->layout.positions[i] = c->exists ? catalog_column_of(t->table, c->name) : -1;
+                found += position >= 0;
+                if (position >= 0)
+                        v->layout.stable[position] = c->versions == t->versions;
                 lost = c->vanished && t->gained_column ? c : lost;
         }
         v->lacks_columns = found < v->layout.count;
@@ -82,64 +81,25 @@ static void resolve_layout(lineage *l, lineage_version *v) {
                 track_set_problem(t, "this table has none of its former columns");
 }
 
-static void note_missing_columns(lineage *l, row_layout *layout) {
-        bool **is_missing = &l->is_missing[layout->table - l->now->tables];
-        if (*is_missing == NULL)
-                *is_missing = calloc((size_t) layout->table->column_count + 1, sizeof **is_missing);
-        note(l, *is_missing != NULL ? RQ_OK : RQ_ENOMEM);
-        for (uint32_t i = 0; i < layout->count; i++)
-                if (layout->positions[i] >= 0)
-                        layout->stable[layout->positions[i]] = true;
-        for (uint32_t i = 0; *is_missing != NULL && i < layout->table->column_count; i++)
-                (*is_missing)[i] |= !layout->stable[i];
-}
-
-/* A column is stable if every version of the table has it. */
-static void mark_stable_columns(const lineage *l, row_layout *layout) {
-        const bool *is_missing = l->is_missing[layout->table - l->now->tables];
-        for (uint32_t i = 0; i < layout->table->column_count; i++)
-                layout->stable[i] = is_missing == NULL || !is_missing[i];
-}
-
 rq_err lineage_resolve(lineage *l, const catalog *now, const change_filter *filter) {
         uint64_t key;
         size_t cursor = 0;
-        lineage_version *v;
         l->now = now;
-        l->is_missing = (bool **) calloc((size_t) now->table_count + 1, sizeof *l->is_missing);
-        if (l->is_missing == NULL)
-                return RQ_ENOMEM;
-        for (size_t i = 0; i < track_count(l); i++)
-                resolve_track(l, track_at(l, i), filter);
-        while (l->error >= 0 && (v = rq_table_next(&l->versions, &cursor, &key)) != NULL) {
+        EACH_TRACK(t, l)
+                resolve_track(l, t, filter);
+        for (lineage_version *v; l->error >= 0 && (v = rq_table_next(&l->versions, &cursor, &key)) != NULL;) {
                 v->track->is_wanted |= is_wanted(filter, v->name, NULL);
                 resolve_layout(l, v);
-                if (v->layout.table != NULL)
-                        note_missing_columns(l, &v->layout);
         }
-        for (cursor = 0; (v = rq_table_next(&l->versions, &cursor, &key)) != NULL;)
-                if (v->layout.table != NULL)
-                        mark_stable_columns(l, &v->layout);
-        for (size_t i = 0; i < track_count(l); i++)
-                find_problem(l, track_at(l, i));
+        EACH_TRACK(t, l)
+                find_problem(l, t);
         return l->error;
 }
 
-rq_err lineage_find(lineage *l, uint64_t statements, rq_bytes piece, const change_table *recorded,
-                    lineage_version **ret_version) {
-        static const change_filter all_tables = {0};
-        lineage_version *v = rq_table_get(&l->versions, lineage_version_key(statements, piece, recorded));
-        if (v == NULL && lineage_add_table(l, piece, recorded, &v) >= 0 && l->now != NULL) {
-                if (v->track->table == NULL)
-                        resolve_track(l, v->track, &all_tables);
-                resolve_layout(l, v);
-                if (v->layout.table != NULL)
-                        mark_stable_columns(l, &v->layout);
-        }
-        if (l->error < 0 || v == NULL)
-                return RQ_ENOMEM;
-        *ret_version = v;
-        return RQ_OK;
+void lineage_resolve_version(lineage *l, lineage_version *v) {
+        if (v->track->table == NULL)
+                resolve_track(l, v->track, &(change_filter) {0});
+        resolve_layout(l, v);
 }
 
 lineage_role lineage_role_of(const lineage_version *v, uint64_t index, bool in_patch) {
@@ -162,15 +122,15 @@ uint32_t lineage_age(const lineage_version *v) { return v->track->rebuilds - v->
 
 uint64_t lineage_last_restore(const lineage *l) {
         uint64_t last = 0;
-        for (size_t i = 0; i < track_count(l); i++)
-                if (track_at(l, i)->dropped.in_patch && track_at(l, i)->restored.index > last)
-                        last = track_at(l, i)->restored.index;
+        EACH_TRACK(t, l)
+                if (t->dropped.in_patch && t->restored.index > last)
+                        last = t->restored.index;
         return last;
 }
 
 bool lineage_is_reverted(const lineage *l, uint64_t statement) {
-        for (size_t i = 0; i < track_count(l); i++)
-                if (track_at(l, i)->dropped.statement == statement && track_at(l, i)->restored.index != 0)
+        EACH_TRACK(t, l)
+                if (t->dropped.statement == statement && t->restored.index != 0)
                         return true;
         return false;
 }
@@ -198,7 +158,7 @@ bool lineage_lacks_columns(const lineage_version *v) { return v->lacks_columns; 
 void lineage_check_values(const lineage *l, lineage_version *v, const change_item *item, omissions *omitted) {
         const bool is_undo = l->before != 0;
         for (uint32_t i = 0; i < v->layout.count; i++) {
-                column *c = v->layout.positions[i] < 0 ? column_at(v->track, v->columns[i]) : NULL;
+                column *c = v->layout.positions[i] < 0 ? v->columns[i] : NULL;
                 if (c == NULL || c->is_omitted || !row_layout_gives_value(&v->layout, item->kind, is_undo, i))
                         continue;
                 omit_column(l, v->track, c, item->index, omitted);
@@ -211,13 +171,13 @@ void lineage_check_values(const lineage *l, lineage_version *v, const change_ite
         }
 }
 
-bool lineage_next(const lineage *l, size_t *cursor, lineage_result *ret_result) {
-        if (*cursor >= track_count(l))
+bool lineage_next(const lineage *l, lineage_result *result) {
+        const track *t = result->track != NULL ? result->track->next : l->tracks;
+        if (t == NULL)
                 return false;
-        const track *t = track_at(l, (*cursor)++);
         const bool had_other_name = !t->exists && t->former_name != NULL && t->renamed.index == t->dropped.index;
-        *ret_result = (lineage_result) {
-                .name = had_other_name ? t->former_name : t->name,
+        *result = (lineage_result) {
+                .track = t, .name = had_other_name ? t->former_name : t->name,
                 .table = t->table, .is_shadow = t->is_shadow, .has_predecessor = t->has_predecessor,
                 .is_restored = t->restored.index != 0 && t->dropped.in_patch,
                 .only_deletes = !t->has_patch_values,

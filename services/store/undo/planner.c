@@ -323,7 +323,6 @@ static bool read_piece(planner *p) {
 static void end_survey(planner *p) {
         planning *all = &p->planning;
         sqlite3 *db = NULL;
-        lineage_result t;
         p->surveyed = p->last;
         p->has_migrations = p->at.statements > 0;
         note(p, files_open_snapshot(p->request.files, &db));
@@ -333,7 +332,7 @@ static void end_survey(planner *p) {
         all->subjects = calloc((size_t) all->now.table_count + 1, sizeof *all->subjects);
         note(p, all->subjects == NULL ? RQ_ENOMEM : is_well(p) ? lineage_resolve(p->lineage, &all->now, p->filter) : 0);
         effects_init(&p->effects, all, p->patch_rows);
-        for (size_t cursor = 0; is_well(p) && lineage_next(p->lineage, &cursor, &t);)
+        for (lineage_result t = {0}; is_well(p) && lineage_next(p->lineage, &t);)
                 if (t.table != NULL)
                         *subject_of(all, t.table) = (subject) {
                                 .only_inserts = !is_branch(p) && t.only_deletes && t.table->owner == NULL,
@@ -343,8 +342,7 @@ static void end_survey(planner *p) {
 
 static void list_tables(planner *p) {
         const undo_outcome *o = &p->planning.outcome;
-        lineage_result t;
-        for (size_t cursor = 0; lineage_next(p->lineage, &cursor, &t);) {
+        for (lineage_result t = {0}; lineage_next(p->lineage, &t);) {
                 const char *suffix = t.is_shadow ? strrchr(t.name, '_') : NULL;
                 char name[UNDO_NAME_BYTES + 1];
                 (void) snprintf(name, sizeof name, "%.*s", suffix != NULL ? (int) (suffix - t.name) : -1, t.name);
