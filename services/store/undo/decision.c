@@ -12,8 +12,6 @@
 #define CONVERTED_TEXT "a migration has changed the row with this key: it may be another row"
 #define AMBIGUOUS_TEXT "several rows have these values, and differ only in columns that were added since"
 
-enum { OF_INSERT = 1 }; /* in a REPORT, whose other bits are its number */
-
 static uint64_t get(const decision *d, effect kind, uint64_t key) {
         return key != 0 ? effects_get(d->effects, kind, key, 0) : 0;
 }
@@ -251,12 +249,24 @@ static void note_skipped(decision *d, uint64_t refused) {
                 effects_set(d->effects, IS_REFUSED, rq_hash_mix(0, d->step.name), i, 1);
                 set(d, REFUSALS, d->row, get(d, REFUSALS, d->row) + 1);
         }
-        if (get(d, REPORT, d->row) != 0)
+}
+
+/* A row is listed while a refusal counts, unless it is to go and is gone. */
+static void update_list(const decision *d) {
+        const row_change *c = &d->step.change;
+        const catalog_table *t = table_of(d);
+        const bool is_listed = d->why[0] != '\0' || (c->to.cells != NULL && get(d, REFUSALS, d->row) != 0);
+        const row_image *row = c->from.cells != NULL ? &c->from : &c->to;
+        uint64_t report = get(d, REPORT, d->row);
+        if (is_listed == (report != 0))
                 return;
-        const uint64_t report = planning_report(d->planning, (t->owner ?: t)->name, t,
-                                                c->from.cells != NULL ? &c->from : &c->to, d->why);
-        if (d->continues)
-                set(d, REPORT, d->row, report * 2 + (c->from.cells == NULL && t->owner == NULL ? OF_INSERT : 0));
+        if (is_listed)
+                report = planning_report(d->planning, (t->owner ?: t)->name, t, row,
+                                         d->why[0] != '\0' ? d->why : HELD_TEXT);
+        else
+                planning_withdraw(d->planning, RQ_TAKE(report, 0));
+        if (d->continues || !is_listed)
+                set(d, REPORT, d->row, report);
 }
 
 /* --- steps ------------------------------------------------------------------------------------------ */
@@ -311,8 +321,9 @@ static void check_restored_row(decision *d, const crossing *insert) {
         if (d->why[0] == '\0')
                 return;
         note_skipped(d, 0);
-        set(d, REPORT, d->row, d->planning->reports * 2);
         set(d, REFUSALS, d->row, 1);
+        d->continues = true;
+        update_list(d);
 }
 
 /* Returns the columns that it has refused for another reason than a later change of their own. */
@@ -363,17 +374,13 @@ void decision_take(decision *d, const crossing *planned) {
         }
         d->row = effects_trace(d->effects, planned, &d->continues);
         leave_crossed_columns(d);
-        const bool is_open = any(d, d->pending);
-        const uint64_t refused = is_open ? judge(d) : 0, report = get(d, REPORT, d->row);
+        const uint64_t refused = any(d, d->pending) ? judge(d) : 0;
         const bool is_made = any(d, d->pending);
         if (is_made)
                 note_made(d);
-        if (d->why[0] != '\0') {
+        if (d->why[0] != '\0')
                 note_skipped(d, refused);
-        } else if (report != 0 && (get(d, REFUSALS, d->row) == 0 || (is_open && !is_made && report % 2 == OF_INSERT))) {
-                planning_withdraw(d->planning, report / 2); /* its steps add up to nothing */
-                set(d, REPORT, d->row, 0);
-        }
+        update_list(d);
         const crossing unmade = { row_change_inverse(&planned->change), planned->name, planned->age, true, false };
         if (any(d, d->kept) && (d->continues || is_in_doubt(d)))
                 effects_add(d->effects, &unmade, d->row, d->kept);

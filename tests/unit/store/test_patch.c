@@ -156,6 +156,12 @@ static const scenario scenarios[] = {
         { "a range with an update and its undo, and a later write", {
                 JARS, "UPDATE jar SET price = 0", "UNDO 1", "UPDATE jar SET price = 9 WHERE label = 'a'", "UNDO 1 2",
                 "LEFT", "SELECT * FROM jar => a|9 b|2 c|3" } },
+        { "a range that deletes a row twice, whose key is taken", {
+                JARS, "DELETE FROM jar", "UNDO 1", "DELETE FROM jar", "INSERT INTO jar VALUES('a', 9)", "UNDO 1 3",
+                "LEFT [\"jar\",\"'a'\"", "SELECT * FROM jar ORDER BY 1 => a|9 b|2 c|3" } },
+        { "a row that was inserted and updated by mistake, and is gone", {
+                JARS, "INSERT INTO jar VALUES('d', 4); UPDATE jar SET price = 0", "DELETE FROM jar WHERE label = 'd'",
+                "UNDO 1", "LEFT", "SELECT * FROM jar => a|1 b|2 c|3" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
