@@ -67,15 +67,17 @@ static const char *protection(const decision *d) {
         const row_change *c = &d->step.change;
         const catalog_table *t = table_of(d);
         const bool is_changed_at_all = get(d, OF_ROW, d->row) != 0;
-        if (c->from.cells != NULL && get(d, IS_ABSENT, d->row) != 0) {
-                const bool is_exact = t->owner != NULL && subject_of(d->planning, t->owner)->is_exact;
-                return c->to.cells == NULL && !d->planning->is_branch && !is_exact ? "" : "deleted since";
-        }
-        if (d->row == NO_ROW || get(d, IS_LOST, d->row) != 0)
-                return GONE_TEXT;
+        const bool is_gone = c->from.cells != NULL && get(d, IS_ABSENT, d->row) != 0,
+                   is_exact = t->owner != NULL && subject_of(d->planning, t->owner)->is_exact;
+        if (is_gone && c->to.cells == NULL && !d->planning->is_branch && !is_exact)
+                return "";
         for (uint32_t i = 0; is_changed_at_all && c->from.cells != NULL && i < t->column_count; i++)
                 if ((c->from.has_key ? t->columns[i].in_key : c->layout->stable[i]) && is_changed(d, i))
                         return c->from.has_key ? "its key was changed since" : "changed since";
+        if (is_gone)
+                return "deleted since";
+        if (d->row == NO_ROW || get(d, IS_LOST, d->row) != 0)
+                return GONE_TEXT;
         if (is_changed_at_all && (!is_update(c) || t->owner != NULL))
                 return "changed since";
         if (c->from.cells != NULL && !c->from.has_key && has_changed_equals(d))

@@ -250,6 +250,8 @@ void effects_follow(effects *e, const crossing *later, bool is_of_undo) {
                 effects_set(e, IS_LOST, effects_get(e, HOLDER, to, 0) ?: to, 0, 1);
         const uint64_t row = trace(e, later, HOLDER, GRAVE, true);
         effects_add(e, later, row, NULL);
+        if (c->layout->table->owner != NULL && to == 0 && effects_get(e, IS_ABSENT, row, 0) == 0)
+                effects_set(e, OF_ROW, row, 0, 0); /* another row has come and gone */
         if (from == 0 && is_of_undo && !later->is_by_plan)
                 effects_set(e, IS_UNNAMED, c->to.identity, 0, 1);
         if (to != 0 && later->age == 0 && has_hidden_rowid(c->layout->table) &&

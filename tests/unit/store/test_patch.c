@@ -162,6 +162,13 @@ static const scenario scenarios[] = {
         { "a row that was inserted and updated by mistake, and is gone", {
                 JARS, "INSERT INTO jar VALUES('d', 4); UPDATE jar SET price = 0", "DELETE FROM jar WHERE label = 'd'",
                 "UNDO 1", "LEFT", "SELECT * FROM jar => a|1 b|2 c|3" } },
+        { "a row of a full-text table that was updated by mistake, and deleted", {
+                "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('right')", "UPDATE f SET a = 'wrong'",
+                "DELETE FROM f", "UNDO 1", "LEFT [\"f\",\"1\"", "SELECT count(*) FROM f => 0" } },
+        { "the rowid of a full-text table is taken, and freed again", {
+                "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('old')", "DELETE FROM f",
+                "INSERT INTO f VALUES('new')", "UNDO 1", "LEFT [\"f\",\"1\"", "DELETE FROM f", "UNDO 1", "LEFT",
+                CHECK_NOTES, "SELECT * FROM f('old') => old" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
