@@ -212,7 +212,7 @@ void effects_add(effects *e, const crossing *added, uint64_t row, const bool *co
         }
         toggle(e, OF_ROW, row, 0, whole);
         toggle(e, IS_ABSENT, row, 0, !is_update);
-        for (int i = 0; c->layout->converts && i <= (c->from.identity != c->to.identity); i++) {
+        for (int i = 0; whole != 0 && c->layout->converts && i <= (c->from.identity != c->to.identity); i++) {
                 const row_image *image = i == 0 ? &c->from : &c->to;
                 if (!image->has_key && effects_is_watched(e, image->identity))
                         toggle(e, OF_EQUALS, image->identity, added->age, name);

@@ -169,6 +169,9 @@ static const scenario scenarios[] = {
                 "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('old')", "DELETE FROM f",
                 "INSERT INTO f VALUES('new')", "UNDO 1", "LEFT [\"f\",\"1\"", "DELETE FROM f", "UNDO 1", "LEFT",
                 CHECK_NOTES, "SELECT * FROM f('old') => old" } },
+        { "a row without a key is given the value that it has, after a rebuild", {
+                LOG, "UPDATE log SET n = 0", REBUILD("log", "what, n", "*"), "UPDATE log SET n = 0", "UNDO 1", "LEFT",
+                "SELECT * FROM log => x|1 x|1 y|2" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
