@@ -4,8 +4,8 @@
 The log of version 0.1 has entries that its SQLite refused and a newer one knows: they come to the same where the new programs
 apply them. Another cluster has stopped for good, at writes that no node of version 0.1 gets past: with the new programs it
 goes on. The log of version 0.3 has undos, branch applies, loads and vectors whose rules changed in 0.4: they keep their outcome,
-and its history stays usable. Version 0.4 has named databases, and no access control. upgrade_databases.py upgrades version 0.5.
-The released versions are built once, in ~/.cache/rq.
+and its history stays usable. Version 0.4 has named databases, and no access control. upgrade_databases.py upgrades version 0.5,
+and upgrade_undo.py replays logs with undos. The released versions are built once, in ~/.cache/rq.
 """
 
 import argparse
@@ -334,14 +334,16 @@ def write_entries_of_0_3(node, tally):
         tally.check(error is None, "version 0.3 refuses %s: %s" % (target, error))
 
 
-def works_or_is_refused(node, tally):
-    """In a cluster of two versions an undo or a branch apply happens completely, or not at all with an error that names the version."""
+def check_undo_while_mixed(node, is_upgraded, tally):
+    """An older member performs an undo and a branch's apply. An upgraded one refuses both, and changes nothing."""
     for by_undo in (True, False):
         index = written(node, "INSERT INTO wrong VALUES(1)")
+        tally.check(ask(node, "GET", "/db/undo?from=%d" % index).status == 200, "the preview of an undo at " + node.node_id)
         target = "/db/undo?from=%d" % index if by_undo else "/db/branches/%s/apply" % branch_with(node, "DELETE FROM wrong")
-        error = post(node, target)
-        left = query(node, "SELECT count(*) FROM wrong")
-        tally.check(left == [(0,)] if error is None else left == [(1,)] and "version" in error, "%s at %s: error %s, rows %s" % (target, node.node_id, error, left))
+        said = ask(node, "POST", target)
+        found = said.status, said.get("X-Rq-Error"), query(node, "SELECT count(*) FROM wrong")
+        tally.check(found == ((503, "UPGRADE_PENDING", [(1,)]) if is_upgraded else (200, None, [(0,)])),
+                    "%s at %s: %s, %r" % (target, node.node_id, found, said.body))
         execute(node, "DELETE FROM wrong")
 
 
@@ -416,7 +418,7 @@ def from_0_3(old, args, tally):
             tally.check(code == 0, "%s ended with %s" % (node.node_id, code))
             tally.check(tables(node) == expected, "%s has %s after its upgrade, expected %s" % (node.node_id, tables(node), expected))
             for one in cluster if node is not order[-1] else ():
-                works_or_is_refused(one, tally)
+                check_undo_while_mixed(one, one.binary == args.rqd, tally)
                 keyed_failures(one, node.node_id)
                 if one is node:
                     said = ask(node, "PUT", "/databases/shop", timeout=30.0)
@@ -442,7 +444,7 @@ def from_0_3(old, args, tally):
                 tally.check(found == [(77,)], "after %s is new, the session at %s: %s" % (node.node_id, one.node_id, found))
         check_clients(clients, tally)
 
-        wait_for("feature level 5", 30.0, lambda: all(state_of(n)["feature_level"] >= 5 for n in cluster))
+        wait_for("feature level 7", 30.0, lambda: all(state_of(n)["feature_level"] >= 7 for n in cluster))
         for node in cluster:
             tally.check(query(node, "PRAGMA foreign_keys") == [(0,)], "the upgrade has switched foreign keys on %s" % node.node_id)
             # A node that had received a snapshot, instead of applying the entries, would lack these states.
@@ -509,15 +511,16 @@ def rows_of(node, table, names=DATABASES):
     return [query(node, "SELECT * FROM %s ORDER BY 1" % table, "linearizable", base="/databases/" + name) for name in names]
 
 
-def undo_and_switch_among_0_4(node, tally):
-    """At a new node, an undo keeps the rules of version 0.4, and a transaction conflicts with a switch on all nodes."""
+def undo_and_switch_among_0_4(node, older, tally):
+    """A new node refuses an undo, and executes an older member's by the rules of version 0.4. A transaction conflicts with a switch on all nodes."""
     execute(node, "CREATE TABLE counter(id INTEGER PRIMARY KEY, n)", "INSERT INTO counter VALUES(1, 2)")
     index = written(node, "UPDATE counter SET n = 1; PRAGMA user_version = 1")
     execute(node, "UPDATE counter SET n = 2")
-    said = ask(node, "POST", "/db/undo?strict&from=%d" % index)
-    tally.check(said.get("X-Rq-Error") == "UPGRADE_PENDING", "a strict undo: %r" % said.body)
-    said = wait_for("an undo", 60.0, lambda: (r := ask(node, "POST", "/db/undo?from=%d" % index)).status != 503 and r)
-    tally.check(json.loads(said.body) == {"results": [{}]}, "an undo: %r" % said.body)
+    for params in ("", "&strict"):
+        said = ask(node, "POST", "/db/undo?from=%d%s" % (index, params))
+        tally.check((said.status, said.get("X-Rq-Error")) == (503, "UPGRADE_PENDING"), "an undo%s at a new node: %r" % (params, said.body))
+    said = wait_for("an undo", 60.0, lambda: (r := ask(older, "POST", "/db/undo?from=%d" % index)).status != 503 and r)
+    tally.check(json.loads(said.body) == {"results": [{}]}, "an undo at an older member: %r" % said.body)
     name = statement_codes.post(node, "/db/tx", ["SELECT 1"])["transaction"]
     statement_codes.post(node, "/db/tx/" + name, ["INSERT INTO old VALUES('conflict')"])
     ask(node, "PUT", "/db/foreign-keys")
@@ -553,7 +556,7 @@ def from_0_4(old, args, tally):
         for node in order[:-1]:
             tally.check(upgrade(node, args.rqd, clients) == 0, "%s doesn't stop" % node.node_id)
             manage(node, "POST", "shop/fork/" + node.node_id)
-            undo_and_switch_among_0_4(node, tally)
+            undo_and_switch_among_0_4(node, leader, tally)
             for one in cluster:
                 tally.check(joins_records(one) == [True, True], "after %s is new, %s refuses the join" % (node.node_id, one.node_id))
                 keyed_failures(one, node.node_id)
