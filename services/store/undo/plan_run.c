@@ -104,7 +104,9 @@ static void take_detail(run *r, uint8_t kind, change_reader *in) {
                    change_get_state(in, &one.name, &state)) {
                 omissions_add(&o->omitted, (omission) { state.kind, one.index, one.name, state.detail });
                 check(r, o->omitted.error < 0 ? SQLITE_NOMEM : SQLITE_OK);
-        } else if (expect(r, kind == PLAN_WRITTEN && change_get_bytes(in, &one.name))) {
+        } else if (kind != PLAN_WRITTEN || !change_get_bytes(in, &one.name)) {
+                check(r, SQLITE_FORMAT);
+        } else {
                 char *name = strndup((const char *) one.name.data, one.name.size);
                 if (name != NULL && rq_buf_append(&r->written, (const void *) &name, sizeof name) >= 0)
                         return;
