@@ -138,16 +138,20 @@ static uint64_t leave_blocked_links(decision *d) {
 
 /* --- the trial ----------------------------------------------------------------------------------- */
 
-/* A hidden rowid is restored only if it is free. */
+/* A hidden rowid is restored only if it is free. Otherwise the row may get the one that the next row wants. */
 static int make_at(decision *d, int64_t rowid) {
         step *s = &d->step;
+        subject *table = subject_of(d->planning, table_of(d));
+        const uint32_t count = table_of(d)->column_count;
         s->is_altered |= s->change.from.cells != NULL && !s->change.from.has_key && rowid != s->change.from.rowid;
         s->change.from.rowid = rowid;
-        int code = trial_make(d->trial, s);
+        const bool is_taken = table->only_inserts && table->attempt.has_moved_rows && s->uses[count] != 0 &&
+                              s->change.to.rowid >= table->attempt.moved_first &&
+                              s->change.to.rowid <= table->attempt.moved_last;
+        int code = is_taken ? SQLITE_CONSTRAINT_ROWID : trial_make(d->trial, s);
         if (code != SQLITE_CONSTRAINT_ROWID)
                 return code;
-        const uint32_t count = table_of(d)->column_count;
-        subject_of(d->planning, table_of(d))->attempt.has_moved_rows = true;
+        table->attempt.has_moved_rows = true;
         if (s->change.from.cells != NULL) {
                 leave_column(d, count);
                 return any(d, d->pending) ? trial_make(d->trial, s) : SQLITE_OK;
@@ -157,6 +161,8 @@ static int make_at(decision *d, int64_t rowid) {
         s->change.to.rowid = sqlite3_last_insert_rowid(trial_connection(d->trial));
         s->uses[count] = USE_SET;
         s->is_altered = true;
+        if (code == SQLITE_OK && RQ_TAKE(table->attempt.moved_last, s->change.to.rowid) != s->change.to.rowid - 1)
+                table->attempt.moved_first = s->change.to.rowid;
         return code;
 }
 

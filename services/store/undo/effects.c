@@ -29,7 +29,7 @@ void effects_done(effects *e) {
 static uint64_t key_of(effect kind, uint64_t key, uint64_t part) { return rq_hash_mix(rq_hash_mix(key, kind), part); }
 
 uint64_t effects_get(const effects *e, effect kind, uint64_t key, uint64_t part) {
-        if (e->lasting.count + e->attempt.count == 0)
+        if ((e->kinds >> kind & 1) == 0)
                 return 0;
         key = key_of(kind, key, part);
         const void *stored = rq_table_get(&e->attempt, key) ?: rq_table_get(&e->lasting, key);
@@ -46,11 +46,14 @@ static void put(effects *e, rq_table *table, uint64_t key, uint64_t value) {
 }
 
 void effects_set(effects *e, effect kind, uint64_t key, uint64_t part, uint64_t value) {
-        put(e, e->current, key_of(kind, key, part), value);
+        e->kinds |= (uint64_t) (value != 0) << kind;
+        if ((e->kinds >> kind & 1) != 0)
+                put(e, e->current, key_of(kind, key, part), value);
 }
 
 bool effects_learn(effects *e, effect kind, uint64_t key) {
         const bool is_new = effects_get(e, kind, key, 0) == 0;
+        e->kinds |= UINT64_C(1) << kind;
         put(e, &e->lasting, key_of(kind, key, 0), 1);
         return is_new;
 }

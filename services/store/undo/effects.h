@@ -44,6 +44,7 @@ enum { NO_ROW = 1 };
 typedef struct effects {
         planning *planning;
         rq_table lasting, attempt, *current; /* an attempt's numbers hide the lasting ones */
+        uint64_t kinds;           /* a bit for each that has had a number */
         rq_buf contested;         /* uint64_t: parent keys with a change in effect, or with new children */
         uint64_t *seen, *repeated; /* Bloom filters of what the patch touches, and of what it touches again */
         uint64_t filter_mask;

@@ -30,7 +30,7 @@ static void find_problem(const lineage *l, track *t) {
         if (t->reloaded.index != 0 && !t->is_shadow)
                 track_set_problem(t, "request %" PRIu64 " changed values without recording them. " HOW_TO_GET_IT,
                                   t->reloaded.index, t->reloaded.index - 1);
-        if (t->is_replacement && has_rows && !t->is_shadow)
+        if (t->is_replacement && has_rows)
                 track_set_problem(t, "this table has replaced another one, so its rows are kept. rqctl dump FILE TABLE "
                                      "--as-of REQUEST saves an earlier state");
         if (heir != NULL && heir != t && heir->created.index != 0 && has_rows && !t->is_shadow)
@@ -48,6 +48,9 @@ static void resolve_track(lineage *l, track *t, const change_filter *filter) {
         t->is_wanted = is_wanted(filter, t->name, t->table);
         if (t->table == NULL || t->table->kind == CATALOG_VIRTUAL)
                 return;
+        /* No statement creates a shadow table, so only its owner tells that it has replaced another. */
+        const track *owner = t->table->owner != NULL ? track_find(l, t->table->owner->name) : NULL;
+        t->is_replacement |= owner != NULL && (owner->is_replacement || owner->rebuilt.index != 0);
         track_begin_columns(t);
         for (uint32_t i = 0; i < t->table->column_count; i++)
                 (void) track_name_column(l, t, t->table->columns[i].name);

@@ -33,6 +33,17 @@ static bool put_statement(sqlite3_str *sql, change_reader *in, bool inserts) {
         return inserts || counts[PLAN_KEY] > 0;
 }
 
+/* A client can send a plan, so it must not reach SQLite's own tables, or those that are not in the schema. */
+static int check_table(sqlite3 *db, rq_bytes table) {
+        char *name = sqlite3_mprintf("%.*s", (int) table.size, (const char *) table.data);
+        const int code = name == NULL ? SQLITE_NOMEM
+                         : sqlite3_strnicmp(name, "sqlite_", 7) == 0
+                                 ? SQLITE_FORMAT
+                                 : sqlite3_table_column_metadata(db, "main", name, NULL, NULL, NULL, NULL, NULL, NULL);
+        sqlite3_free(name);
+        return code;
+}
+
 static int take_shape(step_runner *r, uint64_t slot, change_reader *in) {
         static const char *const verbs[] = { "INSERT OR ABORT INTO main.", "UPDATE OR ABORT main.",
                                              "DELETE FROM main." };
@@ -47,10 +58,10 @@ static int take_shape(step_runner *r, uint64_t slot, change_reader *in) {
         char *text = sqlite3_str_finish(sql);
         (void) sqlite3_finalize(RQ_TAKE(r->shapes[slot].statement, NULL));
         r->shapes[slot].inserts = kind == CHANGE_INSERT;
-        const int code = !is_whole      ? SQLITE_FORMAT
-                         : text == NULL ? SQLITE_NOMEM
-                                        : sqlite3_prepare_v3(r->functions->db, text, -1, SQLITE_PREPARE_PERSISTENT,
-                                                             &r->shapes[slot].statement, NULL);
+        int code = !is_whole ? SQLITE_FORMAT : text == NULL ? SQLITE_NOMEM : check_table(r->functions->db, table);
+        if (code == SQLITE_OK)
+                code = sqlite3_prepare_v3(r->functions->db, text, -1, SQLITE_PREPARE_PERSISTENT,
+                                          &r->shapes[slot].statement, NULL);
         sqlite3_free(text);
         return code;
 }

@@ -198,11 +198,11 @@ def make_and_undo_mistakes(c, cluster, writers, skipped, stop):
         stop.set()
 
 
-def undo_while_busy(c, shape):
-    cluster = c.started(3, PATIENT)
+def undo_while_busy(c, shape, flags=(), modes=("plain", "queued", "interactive")):
+    cluster = c.started(3, [*PATIENT, *flags])
     execute(cluster[0], shape.schema, "CREATE TABLE journal(write, mistake)", "CREATE TABLE state(id INTEGER PRIMARY KEY, mistake)",
             "INSERT INTO state VALUES(1, NULL)", FILL % c.args.rows, params="timeout=5m", timeout=LONG)
-    writers = [Writer(c, shape, node, mode) for node in cluster for mode in ("plain", "queued", "interactive")]
+    writers = [Writer(c, shape, node, mode) for node in cluster for mode in modes]
     skipped, stop = {}, threading.Event()
     c.at_once([(make_and_undo_mistakes, c, cluster, writers, skipped, stop), *((writer.run, stop) for writer in writers)])
 
@@ -242,8 +242,13 @@ def no_key(c):
     undo_while_busy(c, NO_KEY)
 
 
+def longer_than_a_transaction_may_hold_the_lock(c):
+    undo_while_busy(c, TEXT_KEY, ["-transaction-turn-timeout", "300ms"], ["plain", "queued"])
+
+
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--rows", type=int, default=200000)
-    sys.exit(cases.main([integer_key, text_key_and_unique_column, no_key], cases.Case, parser.parse_args()))
+    tests = [integer_key, text_key_and_unique_column, no_key, longer_than_a_transaction_may_hold_the_lock]
+    sys.exit(cases.main(tests, cases.Case, parser.parse_args()))

@@ -172,6 +172,14 @@ static const scenario scenarios[] = {
         { "a row without a key is given the value that it has, after a rebuild", {
                 LOG, "UPDATE log SET n = 0", REBUILD("log", "what, n", "*"), "UPDATE log SET n = 0", "UNDO 1", "LEFT",
                 "SELECT * FROM log => x|1 x|1 y|2" } },
+        { "a request that has replaced a full-text table", {
+                "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('old')",
+                "DROP TABLE f; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('new')", "UNDO 1",
+                "LEFT --as-of", CHECK_NOTES, "SELECT * FROM f => new" } },
+        { "a request that has rebuilt a full-text table", {
+                "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('old')",
+                "CREATE VIRTUAL TABLE g USING fts5(a); INSERT INTO g SELECT * FROM f; DROP TABLE f; "
+                "ALTER TABLE g RENAME TO f", "UNDO 1", "LEFT --as-of", CHECK_NOTES, "SELECT * FROM f => old" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
@@ -463,6 +471,27 @@ static void test_damage(void **state) {
         bench_free(b);
 }
 
+/* A client can send any plan as a load. */
+static void test_a_plan_writes_only_tables_of_the_schema(void **state) {
+        static const char *const names[] = { "sqlite_dbpage", "sqlite_master", "pragma_module" };
+        bench *b = started_at(RECORD_FEATURE_LEVEL);
+        (void) state;
+        entry(b, "CREATE TABLE thirteen_long(pgno INTEGER PRIMARY KEY); INSERT INTO thirteen_long VALUES(2)");
+        const uint64_t index = b->next_index;
+        entry(b, "DELETE FROM thirteen_long");
+        run(b);
+        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+                rq_buf plan = make_plan(b, index, index, "");
+                memcpy(memmem(plan.data, plan.size, "thirteen_long", strlen(names[i])), names[i], strlen(names[i]));
+                load(b, &plan);
+                char *response = respond(b);
+                assert_non_null(strstr(response, i < 2 ? "arrived damaged" : "no such table column"));
+                free(response);
+                rq_buf_done(&plan);
+        }
+        bench_free(b);
+}
+
 static rq_buf read_sample(const char *path) {
         rq_buf sample = {0};
         FILE *file = fopen(path, "rb");
@@ -527,10 +556,11 @@ static void test_golden_state(void **state) {
 
 int main(void) {
         enum { COUNT = sizeof scenarios / sizeof scenarios[0] };
-        struct CMUnitTest tests[COUNT + 6] = {
+        struct CMUnitTest tests[COUNT + 7] = {
                 [COUNT] = cmocka_unit_test(test_a_write_after_the_plan),
                 cmocka_unit_test(test_changes_of_version_0_3_are_refused),
                 cmocka_unit_test(test_damage),
+                cmocka_unit_test(test_a_plan_writes_only_tables_of_the_schema),
                 cmocka_unit_test(test_golden_plan),
                 cmocka_unit_test(test_golden_crossing),
                 cmocka_unit_test(test_golden_state),
