@@ -79,6 +79,11 @@ def rebuild_indexes(db):
             db.execute("INSERT INTO main.%s(%s) VALUES('rebuild')" % (quoted(name), quoted(name)))
 
 
+def sequences_of(db):
+    counted = db.execute("SELECT 1 FROM main.sqlite_master WHERE name = 'sqlite_sequence'").fetchall()
+    return dict(db.execute("SELECT name, seq FROM main.sqlite_sequence WHERE seq > 0")) if counted else {}
+
+
 def read(db):
     tables, problems = {}, []
     for name, kind in kinds_of_tables(db).items():
@@ -93,9 +98,7 @@ def read(db):
         cursor = db.execute("SELECT %s* FROM main.%s" % ("rowid AS rowid, " if kind == "fts" else "", quoted(name)))
         tables[name] = Rows(tuple(d[0] for d in cursor.description), Counter(tuple(map(strict, row)) for row in cursor))
     objects = set(db.execute("SELECT type, name, tbl_name FROM main.sqlite_master WHERE type != 'table' AND sql IS NOT NULL"))
-    counted = db.execute("SELECT 1 FROM main.sqlite_master WHERE name = 'sqlite_sequence'").fetchall()
-    sequences = dict(db.execute("SELECT name, seq FROM main.sqlite_sequence WHERE seq > 0")) if counted else {}
-    return Content(tables, objects, sequences, problems)
+    return Content(tables, objects, sequences_of(db), problems)
 
 
 def of_image(image):

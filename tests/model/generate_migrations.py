@@ -75,7 +75,7 @@ def rebuild(rng, model, table):
     if any(quoted(table.name) in sql for t in model.tables.values() if t is not table for sql in schema_of(model.db, t.name, ["trigger"])):
         return None
     copied = {name: quoted(name) for name in table.columns.values()}
-    about, condition, unused = {"table": table.name, "usual": True}, "", unused_columns(model, table)
+    about, condition, unused = {"table": table.name}, "", unused_columns(model, table)
     change = rng.choice(["nothing", "nothing", "reorder", "reorder", "add", "add", "drop", "rename", "compute", "filter"])
     if change == "reorder":
         constraints = [d for d in definitions if d.startswith("PRIMARY")]
@@ -83,9 +83,9 @@ def rebuild(rng, model, table):
     elif change == "add":
         definitions.insert(1, column_definition(rng, new_column_name(rng, model, table)))
     elif change == "filter":
-        about["usual"], condition = False, " WHERE NOT (%s)" % Writer(rng, model, table).one_row()
+        condition = " WHERE NOT (%s)" % Writer(rng, model, table).one_row()
     elif change != "nothing" and unused:
-        about["usual"], name = False, rng.choice(unused)
+        name = rng.choice(unused)
         at = next(i for i, d in enumerate(definitions) if d.startswith(quoted(name)))
         if change == "compute":
             copied[name] = "nullif(%s, %s)" % (quoted(name), literal(rng.choice(["bob", 2])))
@@ -102,7 +102,7 @@ def rebuild(rng, model, table):
            *("INSERT INTO %s(%s) VALUES('rebuild')" % (index, index) for index in full_text_indexes(model, table))]
     step = {"sql": sql, "transaction": True, "unchecked": True, "rebuild": about}
     if rng.random() < 0.15:
-        step["separately"], about["usual"] = True, False
+        step["separately"] = True
     return step
 
 

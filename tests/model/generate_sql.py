@@ -138,7 +138,9 @@ class Writer:
         rows = list(self.table.rows.values())
         if not rows:
             return "0"
-        row = rows[-1] if self.rng.random() < 0.35 else self.rng.choice(rows)
+        return self.condition(rows[-1] if self.rng.random() < 0.35 else self.rng.choice(rows))
+
+    def condition(self, row):
         columns = self.table.key if self.table.key and all(row[c] is not None for c in self.table.key) else self.table.columns
         return " AND ".join("%s IS %s" % (self.column(c), literal(row[c])) for c in columns if not isinstance(row[c], (str, bytes)) or len(row[c]) < 100) or "0"
 

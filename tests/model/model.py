@@ -1,26 +1,30 @@
 """The reference: plain SQLite, plus a record of which table, column and row is which.
 
-Each of them gets a serial number when it is created, and keeps it through updates, renames and rebuilds. Temporary triggers
-report where rows move. After each statement, the model appends an immutable State to its timeline.
+Each of them gets a serial number when it is created, and keeps it through updates, renames, rebuilds and undos.
+Temporary triggers report every change of a row. After each statement, the model appends an immutable State to its
+timeline.
 """
 
-import itertools
 import re
 import sqlite3
 from collections import defaultdict, namedtuple
+from itertools import count, pairwise
 
 import content
+from changes import Change, changed_columns
 from content import listed, plain, quoted, strict
 
 # columns: {serial: name} of stored columns. key, uniques: tuples of column serials. references: {column serial: parent's name}.
 # rows: {serial: {column serial: value}}. locator: the expression that finds a row in SQLite, with {0} for the row's prefix.
-Table = namedtuple("Table", "name kind columns defaults key uniques references locator rows")
-# touched: rows that were written, even with the same values. undone: the timeline positions that an undo reverted, if one wrote
-# this state. migrated: {table serial: whether undo must follow this change of its schema}.
-# retouched: rows that one statement and its triggers wrote more than once, perhaps changing a value and changing it back.
-State = namedtuple("State", "tables touched undone migrated retouched", defaults=[frozenset()])
+# nocase: the key ignores case.
+Table = namedtuple("Table", "name kind columns defaults key uniques references locator nocase rows")
+# changes: those that led to this state. migrated: {table serial: how}, which is "created", "altered", "dropped",
+# "rebuilt", or "reshaped" for a rebuild that renamed a column.
+State = namedtuple("State", "tables changes migrated")
+# A virtual table can't have triggers, but this shadow table has a row for each of its rows.
+SHADOW_OF = {"fts": "_content", "rtree": "_rowid"}
 DDL = re.compile(r"(CREATE|DROP|ALTER) (?!TEMP|.*\btemp\.)")
-serials = itertools.count(1)
+serials = count(1)
 
 
 class Model:
@@ -28,10 +32,10 @@ class Model:
         """origin: the `bookmark()` of the model that wrote `image`. Without it, every row is new."""
         self.foreign_keys = foreign_keys
         self.db = content.opened(image)
-        self.db.execute("PRAGMA foreign_keys = %d" % foreign_keys)
+        self.is_enforcing = False
         self.moves = moves = []
-        self.db.create_function("moved", 3, lambda *move: moves.append(move))       # A function that refers to self is never collected.
-        state, places = origin or (State({}, set(), None, {}), {})
+        self.db.create_function("moved", -1, lambda *move: moves.append(move))       # A function that refers to self is never collected.
+        state, places = origin or (State({}, (), {}), {})
         self.places = dict(places)      # {table serial: {locator's value: row serial}}. A copy: several branches may share one origin.
         self.timeline = [state]
         if origin is None:
@@ -62,6 +66,11 @@ class Model:
 
     # Running SQL
 
+    def enforce(self, on):
+        if on != self.is_enforcing:     # The pragma makes SQLite compile every statement again.
+            self.db.execute("PRAGMA foreign_keys = %d" % on)
+            self.is_enforcing = on
+
     def request(self, statements, transaction=False, unchecked=False, rebuild=None, accept=None):
         """Runs statements as /db/request does. Returns the rows, or the sqlite3.Error, of each one that ran.
 
@@ -69,7 +78,7 @@ class Model:
         accept: a last condition for the commit.
         """
         length, places, results = len(self.timeline), dict(self.places), []
-        self.db.execute("PRAGMA foreign_keys = %d" % (self.foreign_keys and not unchecked))
+        self.enforce(self.foreign_keys and not unchecked)
         if transaction:
             self.db.execute("BEGIN")
         for sql in statements:
@@ -101,7 +110,7 @@ class Model:
         if record and migrates:
             self.record_migration()
         elif record:
-            self.record_write(sql)
+            self.record_write()
         return rows
 
     def watchers(self):
@@ -112,8 +121,12 @@ class Model:
             return
         for serial, table in self.tables.items():
             old, new = table.locator.format("old."), table.locator.format("new.")
-            for event, move in (("INSERT", ("NULL", new)), ("UPDATE", (old, new)), ("DELETE", (old, "NULL"))) if table.kind == "table" else ():
-                self.db.execute("CREATE TEMP TRIGGER watch_%d_%s AFTER %s ON main.%s BEGIN SELECT moved(%d, %s, %s); END" % (serial, event, event, quoted(table.name), serial, *move))
+            if table.kind == "table":
+                new += "".join(", new." + quoted(name) for name in table.columns.values())
+            watched = quoted(table.name + SHADOW_OF.get(table.kind, ""))
+            for event, move in (("INSERT", ("NULL", new)), ("UPDATE", (old, new)), ("DELETE", (old, "NULL"))):
+                self.db.execute("CREATE TEMP TRIGGER watch_%d_%s AFTER %s ON main.%s " % (serial, event, event, watched)
+                                + "BEGIN SELECT moved(%d, %s, %s); END" % (serial, *move))
 
     def unwatch(self):
         for name in self.watchers():
@@ -122,54 +135,82 @@ class Model:
     # Recording
 
     def scan(self, table):
-        """{locator's value: row}. A row of a virtual table is located by its content, so an update replaces it."""
-        found = self.db.execute("SELECT %s, %s FROM main.%s" % (table.locator.format(""), listed(table.columns.values()), quoted(table.name)))
-        return {row[0] if table.kind == "table" else row: dict(zip(table.columns, map(strict, row[1:]))) for row in found}
+        """{locator's value: row}"""
+        columns = table.locator.format(""), listed(table.columns.values())
+        found = self.db.execute("SELECT %s, %s FROM main.%s" % (*columns, quoted(table.name)))
+        return {row[0]: dict(zip(table.columns, map(strict, row[1:]))) for row in found}
 
     def with_rows(self, serial, table, places, scanned=None):
+        """A row of a virtual table is identified by its rowid alone."""
         scanned = self.scan(table) if scanned is None else scanned
-        self.places[serial] = {place: places.get(place) or next(serials) for place in scanned}
+        self.places[serial] = {place: (places.get(place) or next(serials)) if table.kind == "table" else (serial, place)
+                               for place in scanned}
         return table._replace(rows={self.places[serial][place]: row for place, row in scanned.items()})
 
-    def record_write(self, sql):
-        tables, touched, retouched = dict(self.tables), set(), set()
-        changes, = self.db.execute("SELECT changes()").fetchone()
+    def changes(self, serial, steps, by_migration=False):
+        """steps: (row serial, version before, version after)"""
+        return [Change(serial, row, column, before, after, len(self.timeline), by_migration=by_migration)
+                for row, before, after in steps for column in changed_columns(before, after)]
+
+    def record_write(self):
+        tables, changes = dict(self.tables), []
         for serial, table in self.tables.items():
             moves = [move[1:] for move in self.moves if move[0] == serial]
-            if not moves and table.kind == "table":
-                continue
-            places = dict(self.places[serial])
-            for old, new in moves:
-                row = places.pop(old, None) or next(serials)
-                if new is not None:
-                    places[new] = row
-                    (retouched if row in touched else touched).add(row)
-            written = self.with_rows(serial, table, places)
-            # A virtual table has no triggers to tell which of its rows were updated to the values that they had.
-            if table.kind != "table" and sql.startswith("UPDATE %s " % quoted(table.name)) and changes > len(written.rows.keys() - table.rows.keys()):
-                retouched |= written.rows.keys() & table.rows.keys()
-            tables[serial] = table if written.rows == table.rows else written
-        self.timeline.append(State(tables, touched, None, {}, retouched))
+            if moves:
+                follow = self.follow_moves if table.kind == "table" else self.follow_virtual_moves
+                tables[serial], made = follow(serial, table, moves)
+                changes += made
+        self.timeline.append(State(tables, changes, {}))
+
+    def follow_moves(self, serial, table, moves):
+        """moves: (old place, new place, *new values). Returns the table after them, and their changes."""
+        places, rows, steps = dict(self.places[serial]), dict(table.rows), []
+        for old, new, *values in moves:
+            row = next(serials) if old is None else places.pop(old)
+            after = None if new is None else dict(zip(table.columns, map(strict, values)))
+            steps.append((row, rows.get(row), after))
+            rows[row] = after
+            if after:
+                places[new] = row
+        written = self.with_rows(serial, table, places)
+        assert all(rows[row] == version for row, version in written.rows.items()), "the triggers missed a change"
+        # REPLACE deletes rows without running triggers.
+        replaced = [(row, version, None) for row, version in rows.items() if version and row not in written.rows]
+        return written, self.changes(serial, replaced + steps)
+
+    def follow_virtual_moves(self, serial, table, moves):
+        written = self.with_rows(serial, table, {})
+        rows = dict.fromkeys((serial, place) for move in moves for place in move if place is not None)
+        return written, [Change(serial, row, None, table.rows.get(row), written.rows.get(row), len(self.timeline))
+                         for row in rows]
 
     def record_migration(self, rebuild=None):
-        """rebuild: {"table": its name, "renamed": {new column name: old one}, "usual": whether undo must follow it}."""
+        """rebuild: {"table": its name, "renamed": {new column name: old one}}."""
         kinds = {name: kind for name, kind in content.kinds_of_tables(self.db).items() if kind != "index"}
         known = follow_rename({table.name: serial for serial, table in self.tables.items()}, kinds)
-        tables, migrated = {}, {}
+        tables, changes, migrated = {}, [], {}
         for name, kind in kinds.items():
             serial = known.get(name) or next(serials)
             old = self.tables.get(serial)
             rebuilt = old is not None and rebuild is not None and rebuild["table"] == name
             table = self.describe(name, kind, old, rebuild.get("renamed", {}) if rebuilt else None)
             scanned = self.scan(table)
-            table = self.with_rows(serial, table, relocated(old, table, scanned) if rebuilt else self.places.get(serial, {}), scanned)
-            tables[serial] = old if table == old else table
+            places = relocated(old, table, scanned) if rebuilt else self.places.get(serial, {})
+            tables[serial] = table = self.with_rows(serial, table, places, scanned)
+            if old is None:
+                migrated[serial] = "created"
+                continue
+            # Besides a rebuild, the foreign key actions of a DROP TABLE change rows.
+            steps = [(row, old.rows.get(row), table.rows.get(row)) for row in {**old.rows, **table.rows}]
+            changes += self.changes(serial, steps, rebuilt)
             if rebuilt:
-                migrated[serial] = bool(rebuild.get("usual") and table.key and all(row[c] is not None for row in old.rows.values() for c in old.key))
-            elif old is not None and table._replace(rows=None) != old._replace(rows=None):
-                migrated[serial] = old.columns.keys() <= table.columns.keys() and set(table.uniques) <= set(old.uniques) and kind == "table"
-        migrated.update((serial, False) for serial in self.tables.keys() - tables.keys())
-        self.timeline.append(State(tables, set(), None, migrated))
+                migrated[serial] = "reshaped" if rebuild.get("renamed") else "rebuilt"
+            elif table._replace(rows=None) != old._replace(rows=None):
+                migrated[serial] = "altered"
+        for serial in self.tables.keys() - tables.keys():
+            changes += self.changes(serial, [(*item, None) for item in self.tables[serial].rows.items()], True)
+            migrated[serial] = "dropped"
+        self.timeline.append(State(tables, changes, migrated))
 
     def describe(self, name, kind, old, renamed):
         def pragma(which, of):
@@ -185,31 +226,37 @@ class Model:
             locator = " || ',' || ".join("quote({0}%s)" % quoted(column) for column in key)
         defaults = {serial[c[1]]: c[4] and strict(self.db.execute("SELECT " + c[4]).fetchone()[0]) for c in info}
         references = {serial[reference[3]]: reference[2] for reference in pragma("foreign_key_list", name)}
-        return Table(name, kind, {s: column for column, s in serial.items()}, defaults, tuple(serial[c] for c in key), uniques, references, locator, {})
+        nocase = any(column[4] == "NOCASE" for index in pragma("index_list", name) if index[3] == "pk"
+                     for column in pragma("index_xinfo", index[1]))
+        columns, key = {s: column for column, s in serial.items()}, tuple(serial[c] for c in key)
+        return Table(name, kind, columns, defaults, key, uniques, references, locator, nocase, {})
 
     # Undo and branch apply
 
-    def adopt(self, outcome, sequences, undone, touched=frozenset()):
-        """Stores the outcome that the oracle accepted, {table serial: rows}, without triggers and foreign key actions."""
-        counters = content.read(self.db).sequences      # Filling a table would raise them to ids that an UPDATE had set.
-        self.unwatch()
-        self.db.execute("PRAGMA foreign_keys = 0")
+    def adopt(self, options, sequences):
+        """Carries out the options that the oracle has accepted, without triggers and foreign key actions."""
+        changes = [Change(change.table, change.row, change.column, before, after, len(self.timeline), cancels=change)
+                   for reverted, versions in options for change, (before, after) in zip(reverted, pairwise(versions))]
+        outcome = {serial: dict(self.tables[serial].rows) for serial in {change.table for change in changes}}
+        for change in changes:
+            outcome[change.table][change.row] = change.after
+        counters = content.sequences_of(self.db)      # Filling a table would raise them to ids that an UPDATE had set.
+        self.enforce(False)
         triggers = self.db.execute("SELECT name, sql FROM main.sqlite_master WHERE type = 'trigger'").fetchall()
         for name, _ in triggers:
             self.db.execute("DROP TRIGGER main.%s" % quoted(name))
         tables = dict(self.tables)
         for serial, rows in outcome.items():
-            if rows != tables[serial].rows:
-                tables[serial] = self.fill(serial, tables[serial], rows)
+            tables[serial] = self.fill(serial, tables[serial], {row: values for row, values in rows.items() if values})
         for _, sql in triggers:
             self.db.execute(sql)
         content.rebuild_indexes(self.db)
-        for name in content.read(self.db).sequences.keys() - counters.keys():       # A statement had deleted its counter.
+        for name in content.sequences_of(self.db).keys() - counters.keys():       # A statement had deleted its counter.
             self.db.execute("DELETE FROM main.sqlite_sequence WHERE name = ?", (name,))
         for name, value in sequences.items():
             if not self.db.execute("UPDATE main.sqlite_sequence SET seq = ? WHERE name = ?", (max(value, counters.get(name, 0)), name)).rowcount:
                 self.db.execute("INSERT INTO main.sqlite_sequence VALUES(?, ?)", (name, value))
-        self.timeline.append(State(tables, touched, undone, {}))
+        self.timeline.append(State(tables, changes, {}))
         self.watch()
 
     def fill(self, serial, table, rows):
@@ -219,13 +266,13 @@ class Model:
         scanned = self.scan(table)
         return self.with_rows(serial, table, relocated(table._replace(rows=rows), table, scanned), scanned)
 
-    def revive(self, serial, table, schema, undone):
-        """Brings a dropped table back with the identity that it had."""
+    def revive(self, serial, table, schema):
+        """Brings a dropped table back, empty, with the identity that it had."""
         self.unwatch()
         for sql in schema:
             self.db.execute(sql)
-        self.timeline.append(State({**self.tables, serial: table._replace(rows={})}, set(), undone, {serial: False}))
-        self.adopt({serial: table.rows}, {}, undone)
+        self.places[serial] = {}
+        self.timeline.append(State({**self.tables, serial: table._replace(rows={})}, (), {serial: "created"}))
 
 
 def failed(results):

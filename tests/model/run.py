@@ -17,12 +17,15 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(1, os.path.join(HERE, "../system"))
 import script
 from deployment import Pool
+from oracle.verdict import KEYED, KEYLESS
 from rqnode import exit_on_sigterm
 from shrink import shrink
 from steps import ACTIONS, OFTEN_REFUSED
 from trial import Unsound
 
 MIN_SAMPLE = 60     # Operations, below which the shares of outcomes say nothing.
+MIN_ROWS = 2000     # Revertible rows, below which a few undos decide the share of skipped rows.
+MAX_SKIPPED = 0.01  # That share, in tables with a key.
 
 
 def arguments():
@@ -31,6 +34,7 @@ def arguments():
     parser.add_argument("--seed", type=int, default=random.randrange(10**9), help="the first seed (default: random)")
     parser.add_argument("--seeds", type=int, default=50, help="how many consecutive seeds")
     parser.add_argument("--jobs", type=int, default=1, help="parallel workers, each with its own nodes")
+    parser.add_argument("--profile", choices=script.PROFILES, default="all", help="undo: fast scripts, dense in undos")
     parser.add_argument("--with", dest="forced", action="append", default=[], choices=script.FEATURES, help="a feature that every seed has")
     parser.add_argument("--without", dest="omitted", action="append", default=[], choices=sorted(ACTIONS.keys() - {"write"}), help="a step that no seed has")
     parser.add_argument("--limits", action="store_true", help="also write values of 34 MB, in a few seeds")
@@ -59,7 +63,7 @@ def shrunk(pool, result, attempts):
 
 
 def work(args, next_seed, kinds, reports):
-    """Sends (seed, counts, failure) for each seed, then None. A failure is (kind, detail, script)."""
+    """Sends (seed, (step counts, row counts), failure) for each seed, then None. A failure is (kind, detail, script)."""
     exit_on_sigterm()
     pool = Pool(args.rqd, args.dir)
     try:
@@ -70,13 +74,13 @@ def work(args, next_seed, kinds, reports):
             if seed >= args.seed + args.seeds:
                 return
             try:
-                result = script.run_seed(pool, seed, args.forced, args.omitted, args.limits, args.verbose)
-                counts = result.counts
+                result = script.run_seed(pool, seed, args.profile, args.forced, args.omitted, args.limits, args.verbose)
+                counts = result.counts, result.rows
                 if result.fault and kinds.setdefault(result.fault.kind, seed) == seed:
                     result = shrunk(pool, result, args.shrink)
                 reports.put((seed, counts, result.fault and (result.fault.kind, result.fault.detail, script.text_of(result.setup, result.steps))))
             except Exception:  # noqa: BLE001 - One broken seed must not hide the others.
-                reports.put((seed, Counter(), ("the test itself fails", traceback.format_exc(), "")))
+                reports.put((seed, (Counter(), Counter()), ("the test itself fails", traceback.format_exc(), "")))
     finally:
         pool.close()
         reports.put(None)
@@ -108,9 +112,22 @@ def summarize(counts):
     return complaints
 
 
+def summarize_rows(rows):
+    """Prints the share of revertible rows that undos skipped. Returns a complaint if it is too large."""
+    complaints = []
+    for kind in (KEYED, KEYLESS):
+        skipped, total = rows[kind, "skipped"], rows[kind, "skipped"] + rows[kind, "reverted"]
+        text = "tables %s: %d of %d revertible rows were skipped (%.2f %%)" % (
+            kind, skipped, total, 100 * skipped / max(total, 1))
+        print(text)
+        if kind == KEYED and total >= MIN_ROWS and skipped > MAX_SKIPPED * total:
+            complaints.append(text)
+    return complaints
+
+
 def run_seeds(args):
     print("seed %d" % args.seed, flush=True)
-    began, counts, failures, finished = time.monotonic(), Counter(), Counter(), 0
+    began, counts, rows, failures, finished = time.monotonic(), Counter(), Counter(), Counter(), 0
     with multiprocessing.Manager() as manager:
         next_seed, kinds, reports = multiprocessing.Value("q", args.seed), manager.dict(), multiprocessing.Queue()
         workers = [multiprocessing.Process(target=work, args=(args, next_seed, kinds, reports)) for _ in range(args.jobs)]
@@ -127,7 +144,8 @@ def run_seeds(args):
                     running -= 1
                     continue
                 seed, seen, failure = report
-                counts += seen
+                counts += seen[0]
+                rows += seen[1]
                 finished += 1
                 if failure:
                     failures[failure[0]] += 1
@@ -139,7 +157,7 @@ def run_seeds(args):
                 if running:
                     worker.terminate()
                 worker.join()
-    complaints = summarize(counts) + (["only %d of %d seeds were run" % (finished, args.seeds)] if finished < args.seeds else [])
+    complaints = summarize(counts) + summarize_rows(rows) + (["only %d of %d seeds were run" % (finished, args.seeds)] if finished < args.seeds else [])
     for text in ["%s (%d seeds)" % item for item in failures.most_common()] + complaints:
         print("FAIL " + text)
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)

@@ -14,16 +14,19 @@ from steps import ACTIONS, GENERATORS
 from steps.databases import new_database, purge_all
 from trial import DEFAULT, Unsound, World
 
-Result = namedtuple("Result", "setup steps counts fault")
+Result = namedtuple("Result", "setup steps counts rows fault")
 # The share of seeds that have each feature. The costly ones are rare.
 FEATURES = {"fk": 0.4, "migrations": 0.7, "branches": 0.45, "loads": 0.35, "backups": 0.15, "sessions": 0.15, "stream": 0.3, "timed": 0.1, "clients": 0.1,
             "mirror": 0.06, "restarts": 0.05, "nodes": 0.05, "short_memory": 0.03, "sizes": 0.03, "switches": 0.25, "databases": 0.25}
+# A profile replaces those shares. "undo" has only cheap features, and adds the generators of steps/dense.py.
+PROFILES = {"all": FEATURES, "undo": {"dense": 1, "fk": 0.4, "migrations": 0.5, "branches": 0.3, "switches": 0.05}}
 # Faults after which a deployment is not used again.
 FATAL = ("no response", "a service crashes", "a node fails", "fills the disk", "server error", "restart")
 
 
-def draw_setup(rng, forced, limits):
-    setup = {name: True for name, share in FEATURES.items() if rng.random() < share or name in forced}
+def draw_setup(rng, profile, forced, limits):
+    setup = {name: True for name, share in PROFILES[profile].items() if rng.random() < share}
+    setup.update(dict.fromkeys(forced, True))
     if "short_memory" in setup:
         setup["timed"] = True
         setup.pop("nodes", None)
@@ -71,7 +74,8 @@ def perform(world, step):
         world.steps.append(step)
         return
     # Blames a wrong write on the write, and waits until a follower has applied the requests that the step refers to.
-    if step["do"] != "write" and (not trial.verified or len(trial.deployment.nodes) > 1):
+    is_unverified = not trial.verified and not trial.setup.get("dense")     # That profile leaves it to the next undo.
+    if step["do"] != "write" and (is_unverified or len(trial.deployment.nodes) > 1):
         trial.verify("write", trial.node(step))
     trial.steps.append(step)
     if trial.setup.get("timed"):        # Separates the times of the steps, which the log keeps in milliseconds.
@@ -110,12 +114,12 @@ def run(pool, setup, steps_of, verbose=False):
     finally:
         deployment.reusable &= healthy and not setup.get("sizes")
         pool.give_back(setup, deployment)
-    return Result(setup, world.steps, world.counts, fault)
+    return Result(setup, world.steps, world.counts, world.rows, fault)
 
 
-def run_seed(pool, seed, forced=(), omitted=(), limits=False, verbose=False):
+def run_seed(pool, seed, profile="all", forced=(), omitted=(), limits=False, verbose=False):
     rng = random.Random(seed)
-    return run(pool, draw_setup(rng, forced, limits), lambda world: generated_steps(rng, world, omitted), verbose)
+    return run(pool, draw_setup(rng, profile, forced, limits), lambda world: generated_steps(rng, world, omitted), verbose)
 
 
 def replay(pool, setup, steps, verbose=False):

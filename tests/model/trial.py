@@ -38,6 +38,7 @@ class World:
         self.directory = self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="rqtest-", dir=directory))
         self.steps = []                 # The script so far.
         self.counts = Counter()         # {(step, outcome): how often}
+        self.rows = Counter()           # {(kind of table, "reverted" or "skipped"): revertible rows}
         self.backups = {}
         self.live = {DEFAULT: Trial(self, DEFAULT, 0, Model(bool(setup.get("fk"))))}
         self.dropped = {}               # {the id of the step that dropped it: Trial}
@@ -80,7 +81,6 @@ class Trial:
         self.mirror = None
         self.kept_from = {}             # {node: the index before which it may lack changes and past states}
         self.killed_at = 0              # Past states up to this index may have been lost in a crash.
-        self.identity_known_from = 0    # Before this index, the oracle couldn't tell equal rows apart.
 
     def begin(self):
         node = self.node()

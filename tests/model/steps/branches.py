@@ -7,9 +7,10 @@ import generate_migrations
 import generate_sql
 from content import Fault
 from model import DDL, Model, failed
-from oracle import Plan
+from oracle import verdict
+from oracle.plan import plan_apply, way_back
 from steps import action, generator
-from steps.undo import adopt, recent
+from steps.undo import adopt, may_lack_changes, recent
 from steps.writes import compare_results, send
 from trial import DEFAULT
 
@@ -19,7 +20,8 @@ class Branch:
         self.name, self.node, self.origin = name, node, origin
         self.model = Model(foreign_keys, origin.image, origin.bookmark)
         self.migrated = self.may_have_ended = False
-        self.applied = None     # The position of its last apply in the database's timeline.
+        self.applied = False
+        self.back = None        # The changes that an apply reverts. They are fixed once it has succeeded.
 
 
 def discard(trial):
@@ -70,55 +72,48 @@ def branch_write(trial, step):
 
 
 def reason_to_refuse(trial, branch, plan):
-    if branch.migrated or plan.may_be_refused():
+    if branch.migrated:
         return "migration"
-    if branch.applied:
-        return "repeated"
-    if not plan.is_clean():
-        return "conflict"
-    if trial.model.foreign_keys and trial.model.violates_foreign_keys():
-        return "foreign key"
-    if branch.origin.last < trial.kept_from.get(branch.node, 0) or (trial.setup.get("short_memory") and trial.setup.get("sizes")):
+    if may_lack_changes(trial, branch.node, branch.origin.last):
         return "not kept"
-    return None if plan.written else "no rows"
+    if verdict.may_conflict(plan):
+        return "conflict"
+    if plan.may_fail_on_foreign_keys():
+        return "foreign key"
+    return None if plan.chosen else "no rows"
 
 
 @action("apply")
 def apply(trial, step):
     branch = trial.branch
-    if not branch or branch.origin.last + 1 < trial.identity_known_from:
+    if not branch:
         return "skipped"
-    reply = trial.deployment.bounded("apply", branch.node, lambda: trial.request(branch.node, "POST", "/db/branches/%s/apply" % branch.name))
+    path = "/db/branches/%s/apply" % branch.name
+    reply = trial.deployment.bounded("apply", branch.node, lambda: trial.request(branch.node, "POST", path))
     refusal, actual = reply.error(), trial.observe()
-    # Applying a branch again changes nothing, unless an undo has reverted the first apply.
-    repeated = branch.applied and not any(state.undone for state in trial.model.timeline[branch.applied:])
-    if refusal or repeated or branch.origin.model is not trial.model:
-        content.require_same("refused apply" if refusal else "repeated apply" if repeated else "apply across a load", trial.expected(), actual)
+    is_reloaded = branch.origin.model is not trial.model
+    if refusal or is_reloaded:
+        content.require_same("refused apply" if refusal else "apply across a load", trial.expected(), actual)
     if has_ended(trial, reply):
         return "refused: ended"
     if refusal and (reply.status >= 500 or re.search("taken back|undo", refusal)):
         raise Fault("apply: misleading refusal", refusal)
-    if branch.origin.model is not trial.model:
+    if is_reloaded:
         return "refused: load"
-    plan = Plan(branch.model.timeline[::-1], trial.model.timeline[branch.origin.end:])
+    if not branch.applied:
+        branch.back = way_back(branch.model, branch.origin.end)
+    plan = plan_apply(trial.model, branch.model, branch.origin.end, branch.back)
     if refusal:
         reason = reason_to_refuse(trial, branch, plan)
         if not reason:
             raise Fault("apply: refused without cause", refusal)
         return "refused: " + reason
-    if repeated:
-        return "nothing to do"
-    content.require_same_schema("apply", content.read(branch.model.db) if branch.migrated and branch.origin is trial.history[-1] else trial.expected(), actual)
-    outcome = plan.match("apply", actual)
-    missing = [row for rows in plan.incomplete(outcome).values() for row in rows]
-    if (missing or plan.lost) and not branch.applied:
-        raise Fault("apply: a change is dropped silently", missing[0].describe() if missing else "its table was dropped")
-    conflicts = [row for row in plan.changed_rows() if row.conflict and not (row.keyless and row.doubt)]
-    if conflicts and not branch.applied:
-        raise Fault("apply: a conflict is ignored", conflicts[0].describe())
-    branch.applied = len(trial.model.timeline)
-    adopt(trial, step, plan, outcome, actual)
-    return "exact" if plan.written else "nothing to do"
+    if branch.migrated:
+        raise Fault("apply: a migration is not refused", reply.body.decode(errors="replace"))
+    content.require_same_schema("apply", trial.expected(), actual)
+    adopt(trial, step, verdict.judge_apply(plan, actual), actual)
+    branch.applied = True
+    return "exact" if plan.rows else "nothing to do"
 
 
 @generator(16, needs="branches")

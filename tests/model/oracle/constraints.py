@@ -1,0 +1,108 @@
+"""Sentences 8 and 9: the rows that other rows keep from being reverted.
+
+A choice is {Row: Option}, with an option for each row of a plan.
+"""
+
+from changes import in_effect
+
+
+def claims(table, version):
+    """The primary key and the UNIQUE values that a version of a row occupies."""
+    found = set()
+    for columns in (table.key, *table.uniques) if version else ():
+        values = [version[column] for column in columns]
+        if values and None not in values:
+            ignores_case = table.nocase and columns == table.key
+            found.add((columns, *(v.lower() if ignores_case and isinstance(v, str) else v for v in values)))
+    return found
+
+
+def key_of(table, version):
+    return version[table.key[0]] if version and len(table.key) == 1 else None
+
+
+def holder(table, rows, key):
+    return next((row for row, version in rows.items() if key_of(table, version) == key), None)
+
+
+def named(tables, name):
+    return next((serial for serial, table in tables.items() if table.name == name), None)
+
+
+class Outcome:
+    """The database after a choice."""
+
+    def __init__(self, plan, choice):
+        self.plan, self.tables = plan, plan.present
+        self.moved = {row: option for row, option in choice.items() if option.reverted}
+        self.reverted = {change for option in self.moved.values() for change in option.reverted}
+        self.rows = {serial: dict(table.rows) for serial, table in self.tables.items()}
+        for row, option in self.moved.items():
+            self.rows[row.table_serial][row.serial] = option.versions[-1]
+            if not option.versions[-1]:
+                del self.rows[row.table_serial][row.serial]
+
+    def staying(self, changes):
+        return in_effect([change for change in changes if change not in self.reverted])
+
+    def holder(self, serial, key):
+        return holder(self.tables[serial], self.rows[serial], key) if serial else None
+
+    def collisions(self):
+        """Rows that would get, or pass through, a key or a UNIQUE value that another row keeps."""
+        versions = {row.serial: option.versions for row, option in self.moved.items()}
+        keepers = {}
+        for serial in {row.table_serial for row in self.moved}:
+            table = self.tables[serial]
+            for row, now in table.rows.items():
+                kept = set.intersection(*(claims(table, version) for version in versions.get(row, [now])))
+                keepers.update(dict.fromkeys(kept, row))
+        return [row for row, option in self.moved.items() for version in option.versions
+                if any(keepers.get(claim, row.serial) != row.serial for claim in claims(row.table, version))]
+
+    def restored_references(self):
+        """Yields (row, column, parent key)."""
+        for row, option in self.moved.items():
+            for column in row.table.references if option.versions[-1] else ():
+                key = option.versions[-1][column]
+                if key is not None and not (row.now and row.now[column] == key):
+                    yield row, column, key
+
+    def under_another_parent(self):
+        """The first half of sentence 8."""
+        found, start = [], self.plan.start
+        for row, column, key in self.restored_references():
+            old = start.get(named(start, start.get(row.table_serial, row.table).references.get(column)))
+            new = named(self.tables, row.table.references[column])
+            if (old and holder(old, old.rows, key)) != self.holder(new, key):
+                found.append(row)
+        return found
+
+    def orphans(self):
+        return [row for row, column, key in self.restored_references()
+                if not self.holder(named(self.tables, row.table.references[column]), key)]
+
+    def left_children(self):
+        """Yields (parent, whether the child came later) for each child that keeps a key which its parent gives up."""
+        for parent, option in self.moved.items():
+            key = key_of(parent.table, parent.now)
+            if key is None or key == key_of(parent.table, option.versions[-1]):
+                continue
+            since = max(change.position for change in option.reverted if change.column in (None, *parent.table.key))
+            for child, column in self.children(parent.table.name, key):
+                changes = [c for c in self.plan.by_row[child] if c.position >= since and c.column in (None, column)]
+                yield parent, bool(self.staying(changes))
+
+    def children(self, name, key):
+        """The (row, column) that refer to a key both before and after the undo."""
+        return [(row, column) for serial, table in self.tables.items()
+                for column, parent in table.references.items() if parent == name
+                for row, now in table.rows.items() if now[column] == key == self.rows[serial].get(row, {}).get(column)]
+
+    def taken_from_children(self):
+        """The second half of sentence 8, and "Child rows were added" in the table after it."""
+        return [parent for parent, came_later in self.left_children() if came_later]
+
+    def leaving_orphans(self):
+        return [parent for parent, _ in self.left_children()
+                if not self.holder(parent.table_serial, key_of(parent.table, parent.now))]

@@ -1,0 +1,134 @@
+"""What the rule prescribes for one undo or one branch apply."""
+
+from collections import defaultdict
+
+from changes import Change, in_effect
+from oracle.constraints import Outcome, key_of, named
+from oracle.rows import Row
+
+COPIED = {"rebuilt", "reshaped", "dropped"}     # Migrations after which the rows of a table are copies.
+
+
+class Plan:
+    def __init__(self, path, since, chosen, enforced, earlier=()):
+        """path: the states from before the requests to after them. since: those from after them to the present.
+
+        chosen: the changes to revert. enforced: foreign keys. earlier: changes that precede those of the states.
+        """
+        self.path, self.since, self.chosen, self.enforced = path, since, set(chosen), enforced
+        self.states = path + since[1:]
+        self.start, self.present = path[0].tables, since[-1].tables
+        self.by_row = defaultdict(list)
+        for change in [*earlier, *changes_of(self.states)]:
+            self.by_row[change.row].append(change)
+        self.written = {change.table for change in chosen}
+        rows = (Row(self.table(table), self.by_row[row], self.chosen, self.old_columns(table), table in self.present)
+                for table, row in dict.fromkeys((change.table, change.row) for change in chosen))
+        self.rows = [row for row in rows if row.pending]
+        self.leaves_orphans = False     # With enforced foreign keys, the manual lets rq refuse such an undo.
+        self.prescribed = self.prescribe()
+
+    def table(self, serial):
+        """As it is now, or was last."""
+        return next(state.tables[serial] for state in reversed(self.states) if serial in state.tables)
+
+    def old_columns(self, serial):
+        return set(self.start[serial].columns) if serial in self.start else set()
+
+    def names_of(self, serial):
+        return {state.tables[serial].name for state in self.states if serial in state.tables}
+
+    def prescribe(self):
+        """Reverts all unprotected values, and then takes rows out until sentences 8 and 9 hold."""
+        choice = {row: row.complete for row in self.rows}
+        while True:
+            outcome = Outcome(self, choice)
+            blocked = outcome.collisions() + outcome.under_another_parent()
+            if self.enforced and not blocked:
+                blocked = outcome.orphans()
+            if self.enforced and not blocked:
+                blocked = outcome.leaving_orphans()
+                self.leaves_orphans |= bool(blocked)
+            blocked = blocked or outcome.taken_from_children()
+            if not blocked:
+                return choice
+            choice.update((row, row.untouched) for row in blocked)
+
+    def is_complete(self):
+        """Whether no change is protected or blocked."""
+        return all(len(option.reverted) == len(row.pending) for row, option in self.prescribed.items())
+
+    def migrations(self, serial, states=None):
+        return {state.migrated[serial] for state in (states or self.states)[1:] if serial in state.migrated}
+
+    def may_skip_table(self, serial):
+        """The cases in which the manual says that a whole table is skipped."""
+        if serial not in self.present:
+            return True
+        table = self.present[serial]
+        if table.kind == "rtree":
+            return serial not in self.start or any(change.table == serial for change in changes_of(self.since))
+        columns = [state.tables[serial].columns.keys() for state in self.states if serial in state.tables]
+        is_reshaped = columns[0] - columns[-1] and columns[-1] - columns[0] and "rebuilt" in self.migrations(serial)
+        dropped = {other for state in self.states[1:] for other, how in state.migrated.items() if how == "dropped"}
+        replaces_another = any(self.names_of(other) & self.names_of(serial) for other in dropped - {serial})
+        return bool(is_reshaped or replaces_another or "reshaped" in self.migrations(serial)
+                    or "rebuilt" in self.migrations(serial, self.path))
+
+    def is_revertible(self, row):
+        """Whether the rule changes the row, and the manual names no reason to skip it."""
+        changed_by_rebuild = any(change.by_migration and change.column for change in row.changes)
+        return (self.prescribed[row].versions[-1] != row.now and not changed_by_rebuild
+                and not self.may_skip_table(row.table_serial))
+
+    def may_be_uncertain(self):
+        """Sentences 7 and 9: only a migration makes the identity of a row uncertain."""
+        return any(self.may_skip_table(serial) or self.migrations(serial) & COPIED for serial in self.written)
+
+    def is_undisturbed(self):
+        """Whether the requests only changed rows, and no later change to their tables or children is in effect."""
+        names = {self.table(serial).name for serial in self.written}
+        related = self.written | {serial for serial, t in self.present.items() if names & set(t.references.values())}
+        later = in_effect([change for change in changes_of(self.since) if change.table in related])
+        origins = {change.origin for change in self.chosen}
+        return (self.is_complete() and not self.may_be_uncertain() and all(c.origin in origins for c in later)
+                and not any(state.migrated for state in self.path[1:]))
+
+    def has_violation_in_the_way(self):
+        """Whether a row that already violates a foreign key is changed by the undo, or is in a WITHOUT ROWID table."""
+        affected = {row.serial for row in self.rows}
+        for table in self.present.values():
+            for column, name in table.references.items():
+                parent = self.present.get(named(self.present, name))
+                keys = {None} | {key_of(parent, version) for version in (parent.rows.values() if parent else ())}
+                orphans = {row for row, version in table.rows.items() if version[column] not in keys}
+                if orphans & affected or (orphans and "_rowid_" not in table.locator):
+                    return True
+        return False
+
+    def may_fail_on_foreign_keys(self):
+        return self.enforced and (self.leaves_orphans or self.has_violation_in_the_way())
+
+
+def changes_of(states):
+    """The changes that lead from the first state to the last."""
+    return [change for state in states[1:] for change in state.changes]
+
+
+def plan_undo(model, begin, end, only=None, restored=()):
+    """Undoes the timeline from `begin` to `end`. only: table serials. restored: dropped tables that are back, empty."""
+    path = model.timeline[begin:end + 1]
+    chosen = [change for change in changes_of(path)
+              if (not change.by_migration or change.table in restored) and (not only or change.table in only)]
+    return Plan(path, model.timeline[end:], chosen, model.foreign_keys)
+
+
+def way_back(branch, origin):
+    """Changes that would lead from a branch's model back to its origin. To apply the branch is to undo them."""
+    return [Change(change.table, change.row, change.column, change.after, change.before, origin)
+            for change in reversed(changes_of(branch.timeline))]
+
+
+def plan_apply(model, branch, origin, back):
+    path = [branch.timeline[-1], model.timeline[origin]._replace(changes=(), migrated={})]
+    return Plan(path, model.timeline[origin:], back, model.foreign_keys, back)

@@ -1,0 +1,106 @@
+"""Sentences 1 to 5: what an undo may do to one row, regardless of other rows."""
+
+from collections import namedtuple
+from itertools import combinations
+
+from changes import in_effect, still_to_revert
+from content import quoted, shown
+
+# One thing that an undo may do to a row. reverted: changes, newest first. versions: the row before the first of them
+# is reverted, and after each.
+Option = namedtuple("Option", "reverted versions")
+
+
+def has_key(table, version):
+    return bool(table.key) and all(version.get(column) is not None for column in table.key)
+
+
+class Row:
+    """A row that the chosen requests changed."""
+
+    def __init__(self, table, changes, chosen, old_columns, table_exists):
+        """changes: all that happened to the row since the start of the requests. old_columns: the table's, then."""
+        self.table, self.changes, self.old_columns = table, changes, old_columns
+        self.table_serial, self.serial = changes[0].table, changes[0].row
+        self.now = table.rows.get(self.serial) if table_exists else None
+        self.versions = [version for change in changes for version in (change.before, change.after) if version]
+        self.is_keyed = all(has_key(table, version) for version in self.versions)
+        self.pending = still_to_revert(changes, chosen)
+
+        whole = [change for change in self.pending if change.column is None]
+        self.was_inserted = bool(whole) and whole[0].before is None
+        self.was_deleted = bool(whole) and whole[-1].after is None
+        self.is_one_value = self.was_inserted or self.was_deleted or table.kind != "table"
+        # A value never stops halfway, so its changes form a group that is reverted completely or not at all.
+        groups = {}
+        for change in self.pending:
+            groups.setdefault(None if self.is_one_value else change.column, []).append(change)
+        self.free = [group for column, group in groups.items() if table_exists and not self.is_protected(column, group)]
+        self.untouched, self.complete = self.option([]), self.option(self.free)
+
+    def later_changes(self, change):
+        """Those in effect that this undo doesn't revert. To cancel or restore an older change counts as one."""
+        reverted = {other.origin for other in self.pending}
+        return [other for other in in_effect(self.changes[self.changes.index(change) + 1:])
+                if other.origin not in reverted and other.column in (None, *self.table.columns)]
+
+    def is_protected(self, column, group):
+        if self.table.kind == "fts" and self.was_deleted and not self.now:
+            return False                    # The requests left the rowid free, and it is free again.
+        later = self.later_changes(group[0])
+        if self.table.kind == "rtree":      # Only in a full-text table does a write of the same values protect.
+            later = [change for change in later if change.before != change.after]
+        changed = {change.column for change in later}
+        if column is None:
+            return bool(changed)                                                        # 4
+        if column in changed or None in changed or changed & set(self.table.key):
+            return True                                                                 # 2, 4
+        return not has_key(self.table, self.now) and bool(changed & self.old_columns)   # 5
+
+    def option(self, groups):
+        """Sentence 1. A restored row gets the defaults of added columns, and loses dropped columns."""
+        reverted = [change for change in reversed(self.pending) if any(change in group for group in groups)]
+        versions = [self.now]
+        for change in reverted:
+            if change.column is None:
+                versions.append(change.before and {c: change.before.get(c, v) for c, v in self.table.defaults.items()})
+            elif change.column in self.table.columns:
+                versions.append({**versions[-1], change.column: change.before[change.column]})
+            else:
+                versions.append(versions[-1])
+        return Option(reverted, versions)
+
+    def invisible(self):
+        """The values that look the same whether reverted or not, as when the requests changed them and back."""
+        return [group for group in self.free if self.option([group]).versions[-1] == self.now]
+
+    def options(self):
+        """Each unprotected value is reverted or skipped. Invisible ones go with the rest of the row."""
+        invisible = self.invisible()
+        visible = [group for group in self.free if group not in invisible]
+        subsets = [subset for size in range(len(visible) - 1, 0, -1) for subset in combinations(visible, size)]
+        partial = [self.option([*subset, *invisible]) for subset in subsets]
+        return [self.complete, *partial, self.untouched] if self.free else [self.untouched]
+
+    def staying(self, option):
+        """The chosen changes that stay in effect, without those to dropped columns."""
+        return [change for change in self.pending
+                if change not in option.reverted and change.column in (None, *self.table.columns)]
+
+    def must_be_listed(self, option):
+        """Sentence 10."""
+        is_gone = self.was_deleted or not self.now or any(not c.after for c in self.later_changes(self.pending[0]))
+        if self.was_inserted and is_gone:
+            return False
+        return any(change.before != change.after for change in self.staying(option))
+
+    def may_be_listed(self, option):
+        if self.was_inserted and not self.now and self.table.kind == "table" and not self.free:
+            return False
+        return len(option.reverted) < len(self.pending) or bool(self.invisible())
+
+    def __str__(self):
+        def text(version):
+            return shown(version and version.values())
+        return "%s: the row was %s before the requests, is %s, and may become %s" % (
+            quoted(self.table.name), text(self.changes[0].before), text(self.now), text(self.complete.versions[-1]))

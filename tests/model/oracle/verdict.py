@@ -1,0 +1,92 @@
+"""Accepts or rejects what the product did. A rejection is a Fault; an accepted outcome is returned as {Row: Option}."""
+
+from collections import Counter
+
+from content import Fault, quoted
+from oracle.constraints import Outcome
+from oracle.listing import Listing
+from oracle.matching import match
+
+KEYED, KEYLESS = "with a key", "without a key"
+
+
+def require_same_parents(what, plan, choice):
+    outcome = Outcome(plan, choice)
+    for row in outcome.under_another_parent():
+        raise Fault("%s: puts a row under another parent" % what, str(row))
+    for row in outcome.taken_from_children():
+        raise Fault("%s: takes a key from a parent with later children" % what, str(row))
+
+
+def require_listed(what, choice, listing, entries):
+    staying = [row for row, option in choice.items() if row.must_be_listed(option)]
+    for row in staying:
+        if not listing.has(row):
+            raise Fault("%s: a row is skipped and not listed" % what, "%s; listed: %s" % (row, entries))
+    for (serial, name), count in Counter((row.table_serial, row.table.name) for row in staying).items():
+        if not listing.has_enough(serial, count):
+            raise Fault("%s: too few rows are listed" % what, "%d of %s stay; %s" % (count, quoted(name), entries))
+
+
+def require_only_skipped(what, plan, choice, listing):
+    """After a migration, an entry may mean another table with this name, or a row that the migration copied."""
+    skipped = {entry for row in choice if row.may_be_listed(choice[row]) for entry in listing.entries_of(row)}
+    for serial, texts in listing.texts.items():
+        for text in texts:
+            if text is not None and (serial, text) not in skipped and not plan.migrations(serial):
+                raise Fault("%s: lists a row that isn't skipped" % what, "%s: %s" % (plan.table(serial).name, text))
+
+
+def require_cause(what, plan, entries):
+    if entries and plan.is_undisturbed():
+        raise Fault("%s: lists a row although nothing has disturbed it" % what, str(entries))
+
+
+def judge_undo(what, plan, actual, entries):
+    """entries: the (table, row, why) that the undo listed."""
+    listing = Listing(plan, entries)
+    expected = {entry for row, option in plan.prescribed.items() if len(option.reverted) < len(row.pending)
+                for entry in listing.entries_of(row)}
+
+    def cost(row, option):
+        """Reverting and skipping can give equal tables, as with a row replaced by its equal. The list then decides."""
+        if row.must_be_listed(option) and not listing.has(row):
+            return 10_000
+        if option.reverted and row.is_keyed and listing.entries_of(row) - expected:
+            return 100
+        return option.reverted != plan.prescribed[row].reverted
+    choice = match(what, plan, actual, cost)
+    require_same_parents(what, plan, choice)
+    require_listed(what, choice, listing, entries)
+    require_only_skipped(what, plan, choice, listing)
+    return choice
+
+
+def count_rows(plan, choice):
+    """{(KEYED or KEYLESS, "reverted" or "skipped"): revertible rows}"""
+    def is_skipped(row):
+        return row.staying(choice[row]) and not set(plan.prescribed[row].reverted) <= set(choice[row].reverted)
+    return Counter((KEYED if row.table.key else KEYLESS, "skipped" if is_skipped(row) else "reverted")
+                   for row in plan.rows if plan.is_revertible(row))
+
+
+def lost_values(row):
+    """The values that a branch wrote to columns which the database no longer has."""
+    return [change.before[column] for change in row.pending if change.before
+            for column in change.before.keys() - row.table.columns.keys() if change.column in (None, column)]
+
+
+def judge_apply(plan, actual):
+    """An apply that isn't refused applies every change."""
+    choice = match("apply", plan, actual, lambda row, option: option is not row.complete)
+    for row, option in choice.items():
+        if any(change.before != change.after for change in row.staying(option)):
+            raise Fault("apply: ignores a conflict or drops a change", str(row))
+        if option.versions[-1] and any(value is not None for value in lost_values(row)):
+            raise Fault("apply: drops the value of a dropped column", str(row))
+    require_same_parents("apply", plan, choice)
+    return choice
+
+
+def may_conflict(plan):
+    return not plan.is_complete() or plan.may_be_uncertain() or any(lost_values(row) for row in plan.rows)

@@ -1,0 +1,78 @@
+"""rqctl undo of a request that dropped a table or a column."""
+
+import re
+
+import content
+import generate_sql
+from content import Fault, quoted
+from oracle import verdict
+from oracle.plan import plan_undo
+from steps import action, generator
+from steps.undo import adopt
+
+
+def losses(entry):
+    """{serial: table} of the tables that a step has dropped, or has dropped a column of, as they were before."""
+    before, after = entry.model.timeline[entry.begin].tables, entry.model.timeline[entry.end].tables
+    return {serial: table for serial, table in before.items()
+            if table.rows and (serial not in after or table.columns.keys() - after[serial].columns.keys())}
+
+
+def rows_listed_by_rqctl(output):
+    """(table, None, why): a cell of rqctl's table may be cut or span lines, so only the table's name is compared."""
+    lines = [[cell.strip() for cell in line.strip("|").split(" | ")] for line in output.splitlines() if line[:1] == "|"]
+    header = ["table", "row", "why"]
+    listed = lines[lines.index(header) + 1:] if header in lines else []
+    return [(line[0], None, line[2]) for line in listed if len(line) == 3]
+
+
+def is_testable(trial, entry):
+    if not entry or entry.model is not trial.model or entry.first != entry.last or not losses(entry):
+        return False
+    if entry.first < max([trial.killed_at + 1, *trial.kept_from.values()]):
+        return False
+    before = trial.history[trial.history.index(entry) - 1]
+    lost, states = losses(entry), trial.model.timeline[entry.end:]
+    if before.content.tables.keys() - entry.content.tables.keys() - {table.name for table in lost.values()}:
+        return False        # It dropped a full-text index, too.
+    if any(serial in state.tables for serial in lost.keys() - states[0].tables.keys() for state in states):
+        return False        # The table has been restored already.
+    # If the table was renamed since, its old state may come back next to it.
+    return all(serial not in trial.model.tables or trial.model.serial_of(table.name) for serial, table in lost.items())
+
+
+@action("undo-drop", often_refused=True)
+def undo_drop(trial, step):
+    """of: the id of a step that dropped a table or a column. rqctl brings the data back, or says how to get it."""
+    entry = trial.entry(step["of"])
+    if not is_testable(trial, entry):
+        return "skipped"
+    status, output, errors = trial.run("rqctl", trial.node(step), "undo", "--yes", str(entry.first))
+    said, actual, restored = output + errors, trial.observe(), set()
+    old = content.opened(trial.history[trial.history.index(entry) - 1].image)
+    for serial, table in losses(entry).items():
+        if serial not in trial.model.tables and table.name in actual.tables.keys() - trial.expected().tables.keys():
+            trial.model.revive(serial, table, generate_sql.schema_of(old, table.name, ["table", "index", "trigger"]))
+            restored.add(serial)
+        elif not re.search("as.of", said) or '{"results"' in said:
+            raise Fault("undo-drop: the data neither comes back nor is its place named",
+                        "%s: exit status %d: %s" % (quoted(table.name), status, said.strip()))
+    content.require_same_schema("undo-drop", content.read(trial.model.db), actual)
+    if status and not restored:
+        content.require_same("refused undo-drop", trial.expected(), actual)
+        choice = {}
+    else:
+        plan = plan_undo(trial.model, entry.begin, entry.end, restored=restored)
+        choice = verdict.judge_undo("undo-drop", plan, actual, rows_listed_by_rqctl(output))
+        for row in plan.rows:
+            if row.table_serial in restored and plan.prescribed[row].reverted and not choice[row].reverted:
+                raise Fault("undo-drop: a row doesn't come back", "%s; %s" % (row, said))
+    adopt(trial, step, choice, actual)
+    trial.history[-1] = trial.history[-1]._replace(kind="opaque")
+    return "exact" if restored else "refused: as_of is named"
+
+
+@generator(3, needs="migrations")
+def undo_a_drop(rng, trial):
+    entries = [one for one in trial.history if one.kind == "schema" and one.model is trial.model and losses(one)]
+    return {"do": "undo-drop", "of": entries[-1].id} if entries and trial.history[-1].kind != "opaque" else None
