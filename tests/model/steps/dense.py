@@ -64,6 +64,10 @@ class Focus:
         return "DELETE FROM %s WHERE %s" % (writer.name, writer.condition(self.last))
 
 
+def filled_tables(model):
+    return [serial for serial, table in model.tables.items() if table.rows]
+
+
 def some_undo(rng, ids):
     """Of the newest of these steps, of any one, or of a range."""
     draw = rng.random()
@@ -75,9 +79,11 @@ def some_undo(rng, ids):
 
 def branch_off(rng, trial, focus):
     yield {"do": "branch"}
-    if trial.branch and focus.serial in trial.branch.model.tables:
-        on_branch = copy.copy(focus)
-        on_branch.model = trial.branch.model
+    model = trial.branch and trial.branch.model
+    if model and focus.serial in model.tables and model.tables[focus.serial].rows:
+        # Writes to the same row nearly always conflict.
+        on_branch = copy.copy(focus) if rng.random() < 0.4 else Focus(rng, model, rng.choice(filled_tables(model)))
+        on_branch.model = model
         for _ in range(rng.randint(1, 3)):
             yield {"do": "branch-write", "sql": [on_branch.statement()]}
 
@@ -85,7 +91,7 @@ def branch_off(rng, trial, focus):
 @generator(45, needs="dense")
 def life_of_a_row(rng, trial):
     """Writes, undos of them and of each other, and then undos of the early writes. A branch may compete."""
-    tables = [serial for serial, table in trial.model.tables.items() if table.rows]
+    tables = filled_tables(trial.model)
     if not tables:
         return
     focus, ids = Focus(rng, trial.model, rng.choice(tables)), []
