@@ -24,7 +24,7 @@ class Plan:
         self.written = {change.table for change in chosen}
         rows = (Row(self.table(table), self.by_row[row], self.chosen, self.old_columns(table), table in self.present)
                 for table, row in dict.fromkeys((change.table, change.row) for change in chosen))
-        self.rows = [row for row in rows if row.pending]
+        self.rows = [row for row in rows if row.wanted]
         self.leaves_orphans = False     # With enforced foreign keys, the manual lets rq refuse such an undo.
         self.prescribed = self.prescribe()
 

@@ -20,12 +20,14 @@ class Row:
 
     def __init__(self, table, changes, chosen, old_columns, table_exists):
         """changes: all that happened to the row since the start of the requests. old_columns: the table's, then."""
-        self.table, self.changes, self.old_columns = table, changes, old_columns
+        self.table, self.changes, self.chosen, self.old_columns = table, changes, chosen, old_columns
         self.table_serial, self.serial = changes[0].table, changes[0].row
         self.now = table.rows.get(self.serial) if table_exists else None
         self.versions = [version for change in changes for version in (change.before, change.after) if version]
         self.is_keyed = all(has_key(table, version) for version in self.versions)
-        self.pending = still_to_revert(changes, chosen)
+        self.wanted = still_to_revert(changes, chosen)
+        # The values of dropped columns are not restored.
+        self.pending = [change for change in self.wanted if change.column in (None, *table.columns)]
 
         whole = [change for change in self.pending if change.column is None]
         self.was_inserted = bool(whole) and whole[0].before is None
@@ -41,8 +43,9 @@ class Row:
     def later_changes(self, change):
         """Those in effect that this undo doesn't revert. To cancel or restore an older change counts as one."""
         reverted = {other.origin for other in self.pending}
-        return [other for other in in_effect(self.changes[self.changes.index(change) + 1:])
-                if other.origin not in reverted and other.column in (None, *self.table.columns)]
+        later = in_effect(self.changes[self.changes.index(change) + 1:])
+        return [other for other in later if other not in self.chosen and other.origin not in reverted
+                and other.column in (None, *self.table.columns)]
 
     def is_protected(self, column, group):
         if self.table.kind == "fts" and self.was_deleted and not self.now:
@@ -64,10 +67,8 @@ class Row:
         for change in reverted:
             if change.column is None:
                 versions.append(change.before and {c: change.before.get(c, v) for c, v in self.table.defaults.items()})
-            elif change.column in self.table.columns:
-                versions.append({**versions[-1], change.column: change.before[change.column]})
             else:
-                versions.append(versions[-1])
+                versions.append({**versions[-1], change.column: change.before[change.column]})
         return Option(reverted, versions)
 
     def invisible(self):
@@ -83,14 +84,11 @@ class Row:
         return [self.complete, *partial, self.untouched] if self.free else [self.untouched]
 
     def staying(self, option):
-        """The chosen changes that stay in effect, without those to dropped columns."""
-        return [change for change in self.pending
-                if change not in option.reverted and change.column in (None, *self.table.columns)]
+        return [change for change in self.pending if change not in option.reverted]
 
     def must_be_listed(self, option):
         """Sentence 10."""
-        is_gone = self.was_deleted or not self.now or any(not c.after for c in self.later_changes(self.pending[0]))
-        if self.was_inserted and is_gone:
+        if self.was_inserted and any(not c.after for c in [self.pending[-1], *self.later_changes(self.pending[0])]):
             return False
         return any(change.before != change.after for change in self.staying(option))
 

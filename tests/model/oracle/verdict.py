@@ -72,7 +72,7 @@ def count_rows(plan, choice):
 
 def lost_values(row):
     """The values that a branch wrote to columns which the database no longer has."""
-    return [change.before[column] for change in row.pending if change.before
+    return [change.before[column] for change in row.wanted if change.before
             for column in change.before.keys() - row.table.columns.keys() if change.column in (None, column)]
 
 

@@ -59,7 +59,7 @@ def judge(trial, step, first, last, only, result):
     choice = verdict.judge_undo("undo", plan, actual, named)
     trial.world.rows += verdict.count_rows(plan, choice)
     adopt(trial, step, choice, actual)
-    return "rows left out" if named else "exact" if plan.rows else "nothing to do"
+    return "rows left out" if named else "exact" if any(row.pending for row in plan.rows) else "nothing to do"
 
 
 def adopt(trial, step, choice, actual):
