@@ -68,19 +68,42 @@ class Outcome:
                 if key is not None and not (row.now and row.now[column] == key):
                     yield row, column, key
 
+    def parent_tables(self, row, column):
+        """The serials of the table that a column referred to before the requests, and of the one it refers to now."""
+        then = self.plan.start.get(row.table_serial, row.table).references.get(column)
+        return named(self.plan.start, then), named(self.tables, row.table.references[column])
+
     def under_another_parent(self):
-        """The first half of sentence 8."""
-        found, start = [], self.plan.start
+        """The first half of sentence 8. As a rare case, references to a dropped table are restored."""
+        found = []
         for row, column, key in self.restored_references():
-            old = start.get(named(start, start.get(row.table_serial, row.table).references.get(column)))
-            new = named(self.tables, row.table.references[column])
-            if (old and holder(old, old.rows, key)) != self.holder(new, key):
+            old, new = self.parent_tables(row, column)
+            former = holder(self.plan.start[old], self.plan.start[old].rows, key) if old in self.tables else None
+            if former != self.holder(new, key):
                 found.append(row)
         return found
 
+    def refers_to_dropped_table(self):
+        return any(serial not in self.tables for row, column, _ in self.restored_references()
+                   for serial in self.parent_tables(row, column))
+
     def orphans(self):
         return [row for row, column, key in self.restored_references()
-                if not self.holder(named(self.tables, row.table.references[column]), key)]
+                if not self.holder(self.parent_tables(row, column)[1], key)]
+
+    def adopting_children(self):
+        """A rare case: rows that would get back a key that another row has had, and that children came to refer to."""
+        found = []
+        for parent, option in self.moved.items():
+            key = key_of(parent.table, option.versions[-1])
+            if key is None or key == key_of(parent.table, parent.now):
+                continue
+            came = any(self.staying([c for c in self.plan.by_row[child] if c.column in (None, column)])
+                       for child, column in self.children(parent.table.name, key))
+            tables = (state.tables.get(parent.table_serial) for state in self.plan.since)
+            if came and any(holder(t, t.rows, key) not in (None, parent.serial) for t in tables if t):
+                found.append(parent)
+        return found
 
     def left_children(self):
         """Yields (parent, whether the child came later) for each child that keeps a key which its parent gives up."""

@@ -46,10 +46,11 @@ class Plan:
             blocked = outcome.collisions() + outcome.under_another_parent()
             if self.enforced and not blocked:
                 blocked = outcome.orphans()
+                self.leaves_orphans |= outcome.refers_to_dropped_table()
             if self.enforced and not blocked:
                 blocked = outcome.leaving_orphans()
                 self.leaves_orphans |= bool(blocked)
-            blocked = blocked or outcome.taken_from_children()
+            blocked = blocked or outcome.taken_from_children() + outcome.adopting_children()
             if not blocked:
                 return choice
             choice.update((row, row.untouched) for row in blocked)

@@ -16,6 +16,8 @@ def require_same_parents(what, plan, choice):
         raise Fault("%s: puts a row under another parent" % what, str(row))
     for row in outcome.taken_from_children():
         raise Fault("%s: takes a key from a parent with later children" % what, str(row))
+    for row in outcome.adopting_children():
+        raise Fault("%s: gives a row the children of another" % what, str(row))
 
 
 def require_listed(what, choice, listing, entries):
