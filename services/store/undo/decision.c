@@ -76,7 +76,7 @@ static const char *protection(const decision *d) {
                         return c->from.has_key ? "its key was changed since" : "changed since";
         if (is_gone)
                 return "deleted since";
-        if (d->row == NO_ROW || get(d, IS_LOST, d->row) != 0)
+        if (get(d, IS_LOST, d->row) != 0)
                 return GONE_TEXT;
         if (is_changed_at_all && (!is_update(c) || t->owner != NULL))
                 return "changed since";
@@ -305,16 +305,15 @@ static void leave_step(decision *d) {
                 leave_column(d, i);
 }
 
-/* A load has restored the row unchecked. It is there exactly if its parents are; an earlier run may have deleted it. */
+/* A load has restored the row unchecked. It is there exactly if its parents are; an undo may have deleted it. */
 static void check_restored_row(decision *d, const crossing *insert) {
         const catalog_table *t = insert->change.layout->table;
-        const crossing delete = { .change = row_change_inverse(&insert->change), .name = insert->name,
-                                  .age = insert->age, .is_by_plan = true };
-        d->row = effects_trace(d->effects, &delete, &(bool) {0});
+        crossing change = { .change = { insert->change.layout, insert->change.to, insert->change.to },
+                            .name = insert->name, .age = insert->age, .is_by_plan = true };
+        d->row = effects_trace(d->effects, &change, &(bool) {0}); /* it is the row that older steps expect */
         begin_step(d);
         const bool is_removed = is_crossed(d, t->column_count), is_orphan = leave_blocked_links(d) != 0;
-        crossing change = delete;
-        change.change = is_orphan ? delete.change : insert->change;
+        change.change = is_orphan ? row_change_inverse(&insert->change) : insert->change;
         (void) step_describe(&d->step, d->planned = &change);
         const char *why = is_orphan == is_removed || (is_orphan && get(d, OF_ROW, d->row) != 0)
                                   ? "" : try_step(d, insert->age == 0 ? stored_rowid(change.change.from.rowid) : 0);
@@ -343,6 +342,10 @@ static uint64_t judge(decision *d) {
                 place = stored_rowid(c->from.rowid);
                 if (d->continues)
                         set(d, PLACE, d->row, place);
+        }
+        if (why == NULL && c->to.cells == NULL && (int64_t) get(d, EQUALS_DELETED, c->from.identity) > 0) {
+                set(d, EQUALS_DELETED, c->from.identity, get(d, EQUALS_DELETED, c->from.identity) - 1);
+                why = "deleted since"; /* somebody has removed the duplicate, whichever of the two they took */
         }
         if (why == NULL && get(d, OF_ROW, d->row) != 0)
                 leave_changed_columns(d);

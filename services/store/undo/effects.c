@@ -228,10 +228,12 @@ static uint64_t trace(effects *e, const crossing *c, effect holder, effect grave
                        name = rq_hash_mix(0, c->name);
         if (c->change.layout->table->owner != NULL)
                 return from ?: to;
-        const uint64_t row = effects_get(e, from != 0 ? holder : grave, from ?: name, 0) ?: from ?: name;
+        uint64_t row = effects_get(e, from != 0 ? holder : grave, from ?: name, 0) ?: from ?: name;
+        if (row == NO_ROW) /* the records miss something that a rebuild has done */
+                effects_set(e, IS_LOST, row = rq_hash_mix(name, from), 0, 1);
         if (from != 0 && from != to && (holder == HOLDER || has(e, e->repeated, from)))
                 effects_set(e, holder, from, 0, NO_ROW);
-        if (from != to && continues)
+        if ((from != to || effects_get(e, IS_LOST, row, 0) != 0) && continues)
                 effects_set(e, to != 0 ? holder : grave, to ?: name, 0, row);
         return row;
 }
@@ -255,6 +257,12 @@ void effects_follow(effects *e, const crossing *later, bool is_of_undo) {
         effects_add(e, later, row, NULL);
         if (c->layout->table->owner != NULL && to == 0 && effects_get(e, IS_ABSENT, row, 0) == 0)
                 effects_set(e, OF_ROW, row, 0, 0); /* another row has come and gone */
+        if (row == from && to == 0 && !c->from.has_key && !effects_is_watched(e, from))
+                effects_set(e, IS_BYSTANDER, row, 0, 1);
+        if ((from == 0 || to == 0) && effects_get(e, IS_BYSTANDER, row, 0) != 0) {
+                const uint64_t content = c->from.identity ?: c->to.identity;
+                effects_set(e, EQUALS_DELETED, content, 0, effects_get(e, EQUALS_DELETED, content, 0) + !to - !from);
+        }
         if (from == 0 && is_of_undo && !later->is_by_plan)
                 effects_set(e, IS_UNNAMED, c->to.identity, 0, 1);
         if (to != 0 && later->age == 0 && has_hidden_rowid(c->layout->table) &&

@@ -21,6 +21,8 @@ typedef enum effect {
         OF_EQUALS,      /* content, age: as OF_ROW, for all such rows without a key in a rebuilt table */
         IS_ABSENT,      /* row: it exists at one of the two points only */
         IS_LOST,        /* row: a rebuild has removed it */
+        IS_BYSTANDER,   /* row: it has no key, and equals a row of the patch, but the patch never touches it */
+        EQUALS_DELETED, /* content: how many of those are gone */
         IS_UNNAMED,     /* identity: an undo of an earlier version has inserted such a row */
         CROSSED,        /* name, column / 64: the columns in which it was cancelled or applied already */
         CHILD, CHILDREN, /* parent key, identity: the arrivals of that child, less its departures; how many have any */

@@ -383,11 +383,12 @@ rq_err lineage_find(lineage *l, uint64_t statements, rq_bytes piece, const chang
         return l->error;
 }
 
-void lineage_add_row(lineage_version *v, const change_item *item, bool in_patch) {
+bool lineage_add_row(lineage_version *v, const change_item *item, bool in_patch) {
         const uint64_t index = item->index;
         v->track->has_patch_values |= in_patch && item->kind != CHANGE_DELETE;
         v->has_patch_rows |= in_patch;
         v->track->has_patch_rows |= in_patch;
         if (index != v->track->last_write)
                 v->track->previous_write = RQ_TAKE(v->track->last_write, index);
+        return in_patch || index == v->track->restored.index;
 }

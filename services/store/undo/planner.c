@@ -193,11 +193,11 @@ static void draft(planner *p, const row_item *row, const crossing *planned) {
                 return;
         effects_watch(&p->effects, planned, p->decision.step.uses);
         s->needs_trial |= c->layout->converts || p->has_migrations || t->owner != NULL;
+        s->in_patch = subject_of(&p->planning, t->owner ?: t)->in_patch = true;
         if (planned->is_restored)
                 return;
         if (step_is_possible(c))
                 plan_put_step(&p->draft, &p->decision.step);
-        s->in_patch = subject_of(&p->planning, t->owner ?: t)->in_patch = true;
         s->has_inserts |= row->item.kind == CHANGE_INSERT;
         s->ages |= column_bit(planned->age);
         p->added_bytes += stored_bytes(t, &c->to);
@@ -240,7 +240,7 @@ static void take_row(planner *p, const row_item *row) {
                 if (s->in_patch || t->is_linked)
                         fail(p, PLANNER_RETRY, item->index);
         } else if (p->pass != FOLLOW) {
-                if (role == LINEAGE_PATCH || (role == LINEAGE_RESTORED && item->kind == CHANGE_INSERT && t->is_linked))
+                if (role == LINEAGE_PATCH || (role == LINEAGE_RESTORED && item->kind == CHANGE_INSERT && !t->owner))
                         take_step(p, row, role == LINEAGE_RESTORED);
         } else if (role == LINEAGE_KEEP && (s->in_patch || t->is_linked) && read_row(p, row, &later)) {
                 s->is_written_later = subject_of(&p->planning, t)->needs_trial = true;
@@ -277,8 +277,7 @@ static bool take_piece(planner *p) {
                 } else if ((row.version = version_of(p, &walk, &row.item)) == NULL) {
                         break;
                 } else if (p->pass <= SURVEY_LATER) {
-                        lineage_add_row(row.version, &row.item, p->pass == SURVEY_PATCH);
-                        p->patch_rows += p->pass == SURVEY_PATCH;
+                        p->patch_rows += lineage_add_row(row.version, &row.item, p->pass == SURVEY_PATCH);
                 } else if (is_backward(p)) {
                         note(p, rq_buf_append(&p->rows, &row, sizeof row));
                 } else {

@@ -272,6 +272,24 @@ def restored_tables(c):
     c.check(take_back(node, index, table="people") == (2, []) and query(node, "SELECT * FROM k") == [], "table= limits an undo as tables= does")
 
 
+def changes_before_a_drop(c):
+    node = c.node("n1")
+    node.wait_ready()
+    execute(node, "CREATE TABLE p(id INTEGER PRIMARY KEY)", "INSERT INTO p VALUES(1)")
+    rows = [(1, 1, "a"), (2, 1, "b"), (3, 1, "c")]
+    for columns in ("id INTEGER PRIMARY KEY, p REFERENCES p, v", "id, p REFERENCES p, v", "id INTEGER PRIMARY KEY, p, v"):
+        execute(node, "DROP TABLE IF EXISTS k", "CREATE TABLE k(%s)" % columns, *(["INSERT INTO k VALUES(?, ?, ?)", *row] for row in rows))
+        first = write(node, "UPDATE k SET v = 'wrong'", "INSERT INTO k VALUES(4, 1, 'wrong')")
+        last = write(node, "DROP TABLE k")
+        code, out, err = rqctl(c, node, "--yes", "undo", "--from", str(first), "--to", str(last))
+        c.check(code == 0 and "left unchanged:" not in out and query(node, "SELECT * FROM k ORDER BY id") == rows, "%s: %d %s %s" % (columns, code, out, err))
+        dropped = write(node, "DROP TABLE k")
+        rqctl(c, node, "--yes", "undo", str(dropped))
+        c.check(take_back(node, dropped + 1, newest(node))[0] == 3, "%s: the restore is undone" % columns)
+        code, out, err = rqctl(c, node, "--yes", "undo", str(dropped))
+        c.check(code == 0 and query(node, "SELECT * FROM k ORDER BY id") == rows, "%s: and repeated: %d %s %s" % (columns, code, out, err))
+
+
 def a_row_larger_than_a_statement(c):
     node = c.node("n1")
     node.wait_ready()
@@ -411,7 +429,7 @@ def random_requests(c):
 
 
 TESTS = [a_hurried_day, others_go_on, what_cannot_be, typing_errors, keys_hold, old_violations,
-         tables_that_were_dropped_or_replaced, restored_tables, a_row_larger_than_a_statement,
+         tables_that_were_dropped_or_replaced, restored_tables, changes_before_a_drop, a_row_larger_than_a_statement,
          a_period_that_is_partly_gone, while_others_write, any_node_does_it, random_requests]
 
 

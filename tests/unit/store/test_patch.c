@@ -180,6 +180,15 @@ static const scenario scenarios[] = {
                 "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('old')",
                 "CREATE VIRTUAL TABLE g USING fts5(a); INSERT INTO g SELECT * FROM f; DROP TABLE f; "
                 "ALTER TABLE g RENAME TO f", "UNDO 1", "LEFT --as-of", CHECK_NOTES, "SELECT * FROM f => old" } },
+        { "the older of two equal rows was deleted", {
+                LOG, "INSERT INTO log VALUES('y', 2), ('y', 2)", "DELETE FROM log WHERE rowid = 3", "UNDO 1",
+                "LEFT deleted since", "SELECT count(*) FROM log WHERE n = 2 => 1", "UNDO 2", "UNDO 1", "LEFT",
+                "SELECT rowid FROM log WHERE n = 2 => 3" } },
+        { "a rebuild among the requests has dropped rows, whose keys they reuse", {
+                JARS, "UPDATE jar SET price = 0",
+                REBUILD("jar", "label TEXT PRIMARY KEY, price", "label || 'x', price"),
+                "INSERT INTO jar VALUES('a', 0), ('b', 0)", "UNDO 1 3", "LEFT [\"jar\",\"'a'\"",
+                "LEFT [\"jar\",\"'b'\"" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
