@@ -149,22 +149,18 @@ static void contest(effects *e, uint64_t key) {
                 planning_note(e->planning, rq_buf_append(&e->contested, &key, sizeof key));
 }
 
-static void count_child(effects *e, uint64_t key, const row_image *child, int64_t change) {
+static void count_child(effects *e, uint64_t key, uint64_t child, int64_t change) {
         if (!effects_is_link_watched(e, key, false))
                 return;
-        const int64_t before = (int64_t) effects_get(e, CHILD, key, child->identity), after = before + change;
-        effects_set(e, CHILD, key, child->identity, (uint64_t) after);
+        const int64_t before = (int64_t) effects_get(e, CHILD, key, child), after = before + change;
+        effects_set(e, CHILD, key, child, (uint64_t) after);
         effects_set(e, CHILDREN, key, 0, effects_get(e, CHILDREN, key, 0) + (after > 0) - (before > 0));
         if (after > 0)
                 contest(e, key);
 }
 
-static bool is_parent_key_watched(const effects *e, uint64_t key) {
-        return effects_is_link_watched(e, key, true) || effects_is_link_watched(e, key, false);
-}
-
 static void pass_parent_key(effects *e, uint64_t key, uint64_t row, bool is_newcomer) {
-        if (!is_parent_key_watched(e, key))
+        if (!effects_is_link_watched(e, key, true) && !effects_is_link_watched(e, key, false))
                 return;
         toggle(e, OF_PARENT, key, 0, row);
         if (is_newcomer)
@@ -172,24 +168,14 @@ static void pass_parent_key(effects *e, uint64_t key, uint64_t row, bool is_newc
         contest(e, key);
 }
 
-static bool includes_identity(const row_change *c, const bool *columns) {
-        const catalog_table *t = c->layout->table;
-        for (uint32_t i = 0; i < t->column_count; i++)
-                if (columns[i] && (c->from.has_key ? t->columns[i].in_key : c->layout->stable[i]))
-                        return true;
-        return false;
-}
-
 void effects_add_links(effects *e, const crossing *added, uint64_t row, const bool *columns) {
         const row_change *c = &added->change;
         for (link_end end = {0}; link_end_next(&e->planning->now, c, &end);) {
-                if (end.from != end.to ? columns != NULL && !link_end_is_in(&end, c, columns)
-                                       : !end.of_child || c->from.identity == c->to.identity ||
-                                                 (columns != NULL && !includes_identity(c, columns)))
+                if (end.from == end.to || (columns != NULL && !link_end_is_in(&end, c, columns)))
                         continue;
                 if (end.of_child) {
-                        count_child(e, end.from, &c->from, -1);
-                        count_child(e, end.to, &c->to, 1);
+                        count_child(e, end.from, row, -1);
+                        count_child(e, end.to, row, 1);
                 } else {
                         pass_parent_key(e, end.from, row, false);
                         pass_parent_key(e, end.to, row, !added->is_by_plan);
@@ -238,17 +224,23 @@ static uint64_t trace(effects *e, const crossing *c, effect holder, effect grave
         return row;
 }
 
+static bool changes_watched_link(const effects *e, const row_change *c) {
+        for (link_end end = {0}; link_end_next(&e->planning->now, c, &end);)
+                for (int by_child = 0; end.from != end.to && by_child <= !end.of_child; by_child++)
+                        if (effects_is_link_watched(e, end.from, by_child) ||
+                            effects_is_link_watched(e, end.to, by_child))
+                                return true;
+        return false;
+}
+
 void effects_follow(effects *e, const crossing *later, bool is_of_undo) {
         const row_change *c = &later->change;
         const uint64_t from = handle_of(later, &c->from), to = handle_of(later, &c->to);
         rq_assert(e->current == &e->lasting);
-        bool matters = effects_is_watched(e, c->from.identity) || effects_is_watched(e, c->to.identity) ||
-                       effects_get(e, from != 0 ? HOLDER : GRAVE, from ?: rq_hash_mix(0, later->name), 0) != 0;
-        for (link_end end = {0}; !matters && link_end_next(&e->planning->now, c, &end);)
-                matters = !end.of_child && end.from != end.to &&
-                          (is_parent_key_watched(e, end.from) || is_parent_key_watched(e, end.to));
-        if (!matters) {
-                effects_add_links(e, later, NO_ROW, NULL);
+        if (!effects_is_watched(e, c->from.identity) && !effects_is_watched(e, c->to.identity) &&
+            effects_get(e, from != 0 ? HOLDER : GRAVE, from ?: rq_hash_mix(0, later->name), 0) == 0) {
+                if (changes_watched_link(e, c))
+                        effects_add_links(e, later, trace(e, later, HOLDER, GRAVE, true), NULL);
                 return;
         }
         if (c->layout->converts && to != from && c->to.has_key) /* a row can't come where another one still is */

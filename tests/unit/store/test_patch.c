@@ -189,6 +189,10 @@ static const scenario scenarios[] = {
                 REBUILD("jar", "label TEXT PRIMARY KEY, price", "label || 'x', price"),
                 "INSERT INTO jar VALUES('a', 0), ('b', 0)", "UNDO 1 3", "LEFT [\"jar\",\"'a'\"",
                 "LEFT [\"jar\",\"'b'\"" } },
+        { "a child without a key was updated since its parent was replaced", {
+                SHOP "; CREATE TABLE visit(customer REFERENCES customer, n); INSERT INTO visit VALUES(1, 1)",
+                "REPLACE INTO customer VALUES(1, 'wrong')", "UPDATE visit SET n = 2", "UNDO 1", "LEFT",
+                "SELECT name FROM customer => ida max" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
