@@ -3,7 +3,7 @@
 from collections import Counter
 
 from content import Fault, quoted
-from oracle.constraints import Outcome
+from oracle.constraints import Outcome, holder, named
 from oracle.listing import Listing
 from oracle.matching import match
 
@@ -90,5 +90,18 @@ def judge_apply(plan, actual):
     return choice
 
 
+def had_lost_parent(plan, row):
+    """Whether the branch made the row a child of a parent that the database no longer has, if only for a while."""
+    for column, name in row.table.references.items():
+        serial = named(plan.present, name)
+        then, now = plan.path[-1].tables.get(serial), plan.present.get(serial)
+        keys = {version[column] for version in row.complete.versions[1:] if version}
+        keys -= {None, row.now and row.now[column]}
+        if then and any(holder(then, then.rows, key) != holder(now, now.rows, key) for key in keys):
+            return True
+    return False
+
+
 def may_conflict(plan):
-    return not plan.is_complete() or plan.may_be_uncertain() or any(lost_values(row) for row in plan.rows)
+    return (not plan.is_complete() or plan.may_be_uncertain()
+            or any(lost_values(row) or had_lost_parent(plan, row) for row in plan.rows))
