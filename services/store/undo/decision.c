@@ -263,7 +263,8 @@ static void note_skipped(decision *d, uint64_t refused) {
 static void update_list(const decision *d) {
         const row_change *c = &d->step.change;
         const catalog_table *t = table_of(d);
-        const bool is_listed = d->why[0] != '\0' || (c->to.cells != NULL && get(d, REFUSALS, d->row) != 0);
+        const bool is_gone = c->to.cells == NULL && (d->pending[t->column_count] || get(d, IS_ABSENT, d->row) != 0),
+                   is_listed = d->why[0] != '\0' || (!is_gone && get(d, REFUSALS, d->row) != 0);
         const row_image *row = c->from.cells != NULL ? &c->from : &c->to;
         uint64_t report = get(d, REPORT, d->row);
         if (is_listed == (report != 0))

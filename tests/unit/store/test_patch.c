@@ -193,6 +193,10 @@ static const scenario scenarios[] = {
                 SHOP "; CREATE TABLE visit(customer REFERENCES customer, n); INSERT INTO visit VALUES(1, 1)",
                 "REPLACE INTO customer VALUES(1, 'wrong')", "UPDATE visit SET n = 2", "UNDO 1", "LEFT",
                 "SELECT name FROM customer => ida max" } },
+        { "a protected row of a full-text table, whose rowid a restored row had before", {
+                "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('old')", "DELETE FROM f", "UNDO 1",
+                "UNDO 2", "INSERT INTO f VALUES('new')", "UPDATE f SET a = 'mine'", "UNDO 2 4",
+                "LEFT [\"f\",\"1\"", "SELECT * FROM f => mine" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
