@@ -12,6 +12,8 @@
 #define CONVERTED_TEXT "a migration has changed the row with this key: it may be another row"
 #define AMBIGUOUS_TEXT "several rows have these values, and differ only in columns that were added since"
 
+typedef struct refusal { uint64_t row, name, column; } refusal;
+
 static uint64_t get(const decision *d, effect kind, uint64_t key) {
         return key != 0 ? effects_get(d->effects, kind, key, 0) : 0;
 }
@@ -101,6 +103,11 @@ static void leave_changed_columns(decision *d) {
         }
 }
 
+/* Identifies what this step makes a child refer to. */
+static uint64_t reference_of(const decision *d, const link_end *end) {
+        return rq_hash_mix(rq_hash_mix(rq_hash_mix(d->step.name, end->to), d->row), end->cursor);
+}
+
 /* A key of several columns is reverted as a whole, since a mixture may be another row's key. */
 static bool is_blocked(const decision *d, const link_end *end) {
         for (uint32_t i = 0; end->link->column_count > 1 && i < end->link->column_count; i++)
@@ -110,8 +117,20 @@ static bool is_blocked(const decision *d, const link_end *end) {
                 return false;
         if (!end->of_child)
                 return get(d, IS_PINNED, end->from) != 0 || get(d, IS_PINNED, end->to) != 0;
-        return get(d, IS_ORPHANING, end->to) != 0 ||
-               (end->to != 0 && subject_of(d->planning, end->link->parent)->is_replaced);
+        const bool is_replaced = end->to != 0 && subject_of(d->planning, end->link->parent)->is_replaced;
+        return (is_replaced || get(d, IS_ORPHANING, end->to) != 0) && get(d, IS_PASSING, reference_of(d, end)) == 0;
+}
+
+/* Only a row's last reference needs its parent. If the step that replaces another one is skipped, so is the row. */
+static void note_references(decision *d) {
+        for (link_end end = {0}; link_end_next(&d->planning->now, &d->step.change, &end);) {
+                if (!end.of_child || end.from == end.to)
+                        continue;
+                const uint64_t former = effects_get(d->effects, REFERENCE, d->row, end.cursor);
+                if (former != 0 && effects_learn(d->effects, IS_PASSING, former))
+                        d->must_repeat |= get(d, IS_ORPHANING, end.from) != 0;
+                effects_set(d->effects, REFERENCE, d->row, end.cursor, d->continues ? reference_of(d, &end) : 0);
+        }
 }
 
 /* Leaves the columns of foreign keys that must not change. Returns their column_bit(), or all bits for a whole row. */
@@ -247,15 +266,17 @@ static void note_skipped(decision *d, uint64_t refused) {
         s->attempt.lacks_rows |= refused == UINT64_MAX;
         if (t->owner != NULL && RQ_TAKE(subject_of(d->planning, t->owner)->is_exact, false))
                 d->must_repeat = true;
-        if ((get(d, MADE, d->row) & refused) != 0)
-                learn(d, IS_HELD, d->row);
+        const bool stops_halfway = (get(d, MADE, d->row) & refused) != 0;
         if (c->from.cells != NULL && !c->from.has_key && (s->ages & (column_bit(d->planned->age) - 1)) != 0)
                 learn(d, IS_HELD, t->hash);
-        for (uint32_t i = 0; d->continues && i <= t->column_count; i++) {
+        for (uint32_t i = 0; (d->continues || stops_halfway) && i <= t->column_count; i++) {
+                const refusal one = { d->row, rq_hash_mix(0, d->step.name), i };
                 if (!d->kept[i] || is_crossed(d, i))
                         continue;
-                effects_set(d->effects, IS_REFUSED, rq_hash_mix(0, d->step.name), i, 1);
+                effects_set(d->effects, IS_REFUSED, one.name, i, 1);
                 set(d, REFUSALS, d->row, get(d, REFUSALS, d->row) + 1);
+                if (stops_halfway)
+                        planning_note(d->planning, rq_buf_append(&d->halfway, &one, sizeof one));
         }
 }
 
@@ -385,6 +406,7 @@ void decision_take(decision *d, const crossing *planned) {
                 return;
         }
         d->row = effects_trace(d->effects, planned, &d->continues);
+        note_references(d);
         leave_crossed_columns(d);
         const uint64_t refused = any(d, d->pending) ? judge(d) : 0;
         const bool is_made = any(d, d->pending);
@@ -411,6 +433,7 @@ void decision_begin_attempt(decision *d) {
         trial_restart(d->trial);
         d->script = (plan_writer) { .planning = d->planning, .out = d->script.out, .first_slot = PLAN_SLOTS / 2 };
         d->must_repeat = false;
+        d->halfway.size = 0;
         d->contested = d->effects->contested.size / sizeof(uint64_t);
         d->planning->outcome.done = 0;
         for (subject *s = d->planning->subjects; s < d->planning->subjects + d->planning->now.table_count; s++)
@@ -427,6 +450,10 @@ static bool must_stay(const decision *d, uint64_t key) {
 }
 
 bool decision_end_attempt(decision *d) {
+        const refusal *refusals = (const refusal *) (const void *) d->halfway.data;
+        for (size_t i = 0; i < d->halfway.size / sizeof *refusals; i++)
+                if (effects_get(d->effects, IS_REFUSED, refusals[i].name, refusals[i].column) != 0)
+                        learn(d, IS_HELD, refusals[i].row);
         const uint64_t *keys = (const uint64_t *) (const void *) d->effects->contested.data;
         for (size_t i = 0; i < d->effects->contested.size / sizeof *keys; i++) {
                 if (get(d, OF_PARENT, keys[i]) != 0 && effects_is_link_watched(d->effects, keys[i], true))

@@ -16,6 +16,7 @@ typedef struct decision {
         bool *pending, *kept; /* by column (step_writes()): the step is to write it; it is left as it is */
         step step;
         bool must_repeat;
+        rq_buf halfway;   /* refusals that leave their row halfway, unless a further step offsets them */
         size_t contested; /* of the effects, when the attempt began */
         /* Of the current step: */
         const crossing *planned;

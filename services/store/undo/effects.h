@@ -33,9 +33,11 @@ typedef enum effect {
         /* For decision.c, during an attempt: */
         MADE, REPORT,   /* row: the column_bit() of its steps so far; its entry in the list */
         IS_REFUSED, REFUSALS, /* name, column: its step was refused; row: how many of these still count */
+        REFERENCE,      /* row, foreign key: the reference that its last step has set */
         PASSED, FILLED, VACATED, /* parent key, by steps: the XOR of its rows; arrivals less departures; any of these */
         /* and for all further attempts: */
         IS_HELD,        /* row, or table: none of its steps is made */
+        IS_PASSING,     /* reference: a further step replaces it */
         IS_ORPHANING, IS_PINNED, /* parent key: no child may come to refer to it; it stays with its row */
         /* For trial.c, during an attempt: */
         FIRST_EQUAL, NEXT_EQUAL, WHOLE_CONTENT,

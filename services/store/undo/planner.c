@@ -128,7 +128,7 @@ planner *planner_free(planner *p) {
         free(p->planning.outcome.left);
         free(p->planning.subjects);
         catalog_clear(&p->planning.now);
-        rq_buf *const buffers[] = { &p->marks, &p->piece, &p->tables, &p->rows };
+        rq_buf *const buffers[] = { &p->marks, &p->piece, &p->tables, &p->rows, &p->decision.halfway };
         for (size_t i = 0; i < sizeof buffers / sizeof buffers[0]; i++)
                 rq_buf_done(buffers[i]);
         free(p);

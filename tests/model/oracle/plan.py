@@ -46,7 +46,7 @@ class Plan:
             blocked = outcome.collisions() + outcome.under_another_parent()
             if self.enforced and not blocked:
                 blocked = outcome.orphans()
-                self.leaves_orphans |= outcome.refers_to_dropped_table()
+                self.leaves_orphans |= bool(blocked) or outcome.refers_to_dropped_table()
             if self.enforced and not blocked:
                 blocked = outcome.leaving_orphans()
                 self.leaves_orphans |= bool(blocked)

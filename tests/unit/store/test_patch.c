@@ -197,6 +197,16 @@ static const scenario scenarios[] = {
                 "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('old')", "DELETE FROM f", "UNDO 1",
                 "UNDO 2", "INSERT INTO f VALUES('new')", "UPDATE f SET a = 'mine'", "UNDO 2 4",
                 "LEFT [\"f\",\"1\"", "SELECT * FROM f => mine" } },
+        { "a child had a parent for a while, which is gone", {
+                SHOP, "UPDATE bill SET customer = 2; DELETE FROM bill WHERE id = 2",
+                "DELETE FROM customer WHERE id = 2", "UNDO 1", "LEFT",
+                "SELECT * FROM bill WHERE id = 2 => 2|1|for ida" } },
+        { "both of its parents are gone", {
+                SHOP, "UPDATE bill SET customer = 2; DELETE FROM bill WHERE id = 2", "DELETE FROM customer", "UNDO 1",
+                "LEFT [\"bill\",\"2\"", "SELECT id FROM bill => 1" } },
+        { "a deletion and its undo don't keep a changed row from being reverted", {
+                JARS, "DELETE FROM jar", "UNDO 1", "UPDATE jar SET label = upper(label)", "UPDATE jar SET price = 9",
+                "UNDO 1 3", "LEFT", "SELECT * FROM jar => a|9 b|9 c|9" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
