@@ -47,6 +47,26 @@ static bool mentions(const review *r, const char *sql, const char *name) {
         return found;
 }
 
+/* Whether a trigger has a statement that writes the table. A column may have the same name. */
+static bool writes(const review *r, const char *trigger, const char *table) {
+        const rq_bytes sql = rq_bytes_text(trigger);
+        sql_token last[3] = {0}; /* the newest first */
+        size_t at = 0;
+        do {
+                memmove(&last[1], &last[0], 2 * sizeof last[0]);
+                last[0] = sql_text_next_token(sql, &at);
+                if (!sql_token_is(last[0], "INTO") && !sql_token_is(last[0], "UPDATE") &&
+                    !(sql_token_is(last[1], "DELETE") && sql_token_is(last[0], "FROM")) &&
+                    !(sql_token_is(last[2], "UPDATE") && sql_token_is(last[1], "OR")))
+                        continue;
+                RQ_CLEANUP(rq_freep) char *name = sql_ddl_read_name(sql, &(size_t) { at });
+                planning_note(r->p, name != NULL ? RQ_OK : RQ_ENOMEM);
+                if (name != NULL && sqlite3_stricmp(name, table) == 0)
+                        return true;
+        } while (last[0].kind != SQL_TOKEN_END);
+        return false;
+}
+
 static bool read_definition(review *r, const char *text, const char *table) {
         const rq_bytes sql = rq_bytes_text(text);
         size_t at = 0;
@@ -127,7 +147,7 @@ static bool is_missed_trigger(review *r, const char *sql, const char *name) {
         const bool lacks_rows = source->attempt.lacks_rows || source->is_partial || source->attempt.has_moved_rows,
                    lacks_effects = index->is_new || index->is_partial || index->attempt.has_conflicts;
         return ((lacks_rows && index->attempt.is_written) || (lacks_effects && source->attempt.is_written)) &&
-               mentions(r, sql, r->table->name);
+               writes(r, sql, r->table->name);
 }
 
 static bool writes_patched_table(review *r, const char *sql, const char *name) {

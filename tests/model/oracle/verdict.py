@@ -72,10 +72,11 @@ def count_rows(plan, choice):
                    for row in plan.rows if plan.is_revertible(row))
 
 
-def lost_values(row):
+def lost_values(plan, changes):
     """The values that a branch wrote to columns which the database no longer has."""
-    return [change.before[column] for change in row.wanted if change.before
-            for column in change.before.keys() - row.table.columns.keys() if change.column in (None, column)]
+    return [change.before[column] for change in changes if change.before
+            for column in change.before.keys() - plan.table(change.table).columns.keys()
+            if change.column in (None, column)]
 
 
 def judge_apply(plan, actual):
@@ -84,7 +85,7 @@ def judge_apply(plan, actual):
     for row, option in choice.items():
         if any(change.before != change.after for change in row.staying(option)):
             raise Fault("apply: ignores a conflict or drops a change", str(row))
-        if option.versions[-1] and any(value is not None for value in lost_values(row)):
+        if option.versions[-1] and any(value is not None for value in lost_values(plan, row.wanted)):
             raise Fault("apply: drops the value of a dropped column", str(row))
     require_same_parents("apply", plan, choice)
     return choice
@@ -104,4 +105,4 @@ def had_lost_parent(plan, row):
 
 def may_conflict(plan):
     return (not plan.is_complete() or plan.may_be_uncertain()
-            or any(lost_values(row) or had_lost_parent(plan, row) for row in plan.rows))
+            or bool(lost_values(plan, plan.chosen)) or any(had_lost_parent(plan, row) for row in plan.rows))

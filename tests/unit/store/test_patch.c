@@ -207,6 +207,12 @@ static const scenario scenarios[] = {
         { "a deletion and its undo don't keep a changed row from being reverted", {
                 JARS, "DELETE FROM jar", "UNDO 1", "UPDATE jar SET label = upper(label)", "UPDATE jar SET price = 9",
                 "UNDO 1 3", "LEFT", "SELECT * FROM jar => a|9 b|9 c|9" } },
+        { "a newer trigger reads a column that has the name of a full-text table", {
+                JARS, "DELETE FROM jar", "CREATE VIRTUAL TABLE price USING fts5(a); CREATE TABLE log(a); "
+                "CREATE TRIGGER d AFTER DELETE ON jar BEGIN INSERT INTO log VALUES(old.price); END", "UNDO 1", "LEFT",
+                "DELETE FROM jar", "CREATE VIRTUAL TABLE f USING fts5(a); "
+                "CREATE TRIGGER u AFTER UPDATE ON jar BEGIN UPDATE OR IGNORE [f] SET a = 1; END", "UNDO 5",
+                "LEFT [\"f\",null," } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
