@@ -32,8 +32,9 @@ static bool is_changed(const decision *d, uint32_t column) {
 }
 
 static bool is_crossed(const decision *d, uint32_t column) {
-        const uint64_t columns = effects_get(d->effects, CROSSED, rq_hash_mix(0, d->step.name), column / 64);
-        return (columns & column_bit(column)) != 0;
+        const uint64_t name = rq_hash_mix(0, d->step.name);
+        return ((effects_get(d->effects, CROSSED, name, column / 64) |
+                 effects_get(d->effects, LEFT, name, column / 64)) & column_bit(column)) != 0;
 }
 
 static bool any(const decision *d, const bool *columns) {
@@ -310,7 +311,8 @@ static void begin_step(decision *d) {
         }
 }
 
-/* An earlier run has made that part of the step. Or this run has refused its opposite, which is then no loss. */
+/* An undo has crossed the change since, so all of its steps are done or add up to nothing. Or this one has refused the
+ * step's opposite, which is then no loss. */
 static void leave_crossed_columns(decision *d) {
         const uint64_t name = rq_hash_mix(0, d->step.name);
         for (uint32_t i = 0; i <= table_of(d)->column_count; i++) {

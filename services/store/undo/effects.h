@@ -24,7 +24,8 @@ typedef enum effect {
         IS_BYSTANDER,   /* row: it has no key, and equals a row of the patch, but the patch never touches it */
         EQUALS_DELETED, /* content: how many of those are gone */
         IS_UNNAMED,     /* identity: an undo of an earlier version has inserted such a row */
-        CROSSED,        /* name, column / 64: the columns in which it was cancelled or applied already */
+        CROSSED,        /* name, column / 64: the columns in which it was cancelled or put back since */
+        LEFT,           /* likewise, those in which an odd number of its steps were not made */
         CHILD, CHILDREN, /* parent key, row: the arrivals of that child, less its departures; how many have any */
         PLACE,          /* row: its rowid, if that may differ from the recorded one */
         HOLDER, GRAVE,  /* handle: the row that has it; name: the row that this change has removed */
