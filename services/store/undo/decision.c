@@ -32,9 +32,8 @@ static bool is_changed(const decision *d, uint32_t column) {
 }
 
 static bool is_crossed(const decision *d, uint32_t column) {
-        const uint64_t name = rq_hash_mix(0, d->step.name);
-        return ((effects_get(d->effects, CROSSED, name, column / 64) |
-                 effects_get(d->effects, LEFT, name, column / 64)) & column_bit(column)) != 0;
+        const uint64_t columns = effects_get(d->effects, CROSSED, rq_hash_mix(0, d->step.name), column / 64);
+        return (columns & column_bit(column)) != 0;
 }
 
 static bool any(const decision *d, const bool *columns) {
@@ -311,16 +310,19 @@ static void begin_step(decision *d) {
         }
 }
 
-/* An undo has crossed the change since, so all of its steps are done or add up to nothing. Or this one has refused the
- * step's opposite, which is then no loss. */
+/* An earlier run has made that part of the step. Or this run has refused its opposite, which is then no loss. Or one
+ * undo has crossed the change twice, which changed nothing and must not do so now. */
 static void leave_crossed_columns(decision *d) {
-        const uint64_t name = rq_hash_mix(0, d->step.name);
+        const uint64_t name = rq_hash_mix(0, d->step.name), index = d->planned->index;
         for (uint32_t i = 0; i <= table_of(d)->column_count; i++) {
-                if (!d->pending[i] || !is_crossed(d, i))
+                const bool is_second = d->pending[i] && effects_get(d->effects, WAS_DONE, name, i) == index;
+                if (!d->pending[i] || (!is_second && !is_crossed(d, i)))
                         continue;
+                const uint64_t was_refused = effects_get(d->effects, IS_REFUSED, name, i);
                 leave_column(d, i);
-                set(d, REFUSALS, d->row, get(d, REFUSALS, d->row) - effects_get(d->effects, IS_REFUSED, name, i));
+                set(d, REFUSALS, d->row, get(d, REFUSALS, d->row) - was_refused);
                 effects_set(d->effects, IS_REFUSED, name, i, 0);
+                effects_set(d->effects, WAS_DONE, name, i, d->continues && !is_second && !was_refused ? index : 0);
         }
 }
 
@@ -417,7 +419,8 @@ void decision_take(decision *d, const crossing *planned) {
         if (d->why[0] != '\0')
                 note_skipped(d, refused);
         update_list(d);
-        const crossing unmade = { row_change_inverse(&planned->change), planned->name, planned->age, true, false };
+        const crossing unmade = { .change = row_change_inverse(&planned->change), .name = planned->name,
+                                  .age = planned->age, .is_by_plan = true };
         if (any(d, d->kept) && (d->continues || is_in_doubt(d)))
                 effects_add(d->effects, &unmade, d->row, d->kept);
         else if (any(d, d->kept)) /* no further step looks at its row */

@@ -188,7 +188,6 @@ void effects_add(effects *e, const crossing *added, uint64_t row, const bool *co
         const uint32_t count = c->layout->table->column_count;
         const uint64_t name = rq_hash_mix(0, added->name), watched = subject_of(e->planning, c->layout->table)->columns;
         const bool is_update = c->from.cells != NULL && c->to.cells != NULL;
-        const effect kind = e->current == &e->lasting ? CROSSED : LEFT;
         uint64_t whole = 0, crossed = 0;
         effects_add_links(e, added, row, columns);
         for (uint32_t i = 0; i <= count; i++) {
@@ -198,7 +197,7 @@ void effects_add(effects *e, const crossing *added, uint64_t row, const bool *co
                         toggle(e, OF_VALUE, row, i, i < count && (watched & column_bit(i)) != 0 ? name : 0);
                 }
                 if (i % 64 == 63 || i == count) /* only a step can cancel what a step has crossed */
-                        toggle(e, kind, name, i / 64, added->is_by_plan ? RQ_TAKE(crossed, 0) : 0);
+                        toggle(e, CROSSED, name, i / 64, added->is_by_plan ? RQ_TAKE(crossed, 0) : 0);
         }
         toggle(e, OF_ROW, row, 0, whole);
         toggle(e, IS_ABSENT, row, 0, !is_update);

@@ -24,8 +24,7 @@ typedef enum effect {
         IS_BYSTANDER,   /* row: it has no key, and equals a row of the patch, but the patch never touches it */
         EQUALS_DELETED, /* content: how many of those are gone */
         IS_UNNAMED,     /* identity: an undo of an earlier version has inserted such a row */
-        CROSSED,        /* name, column / 64: the columns in which it was cancelled or put back since */
-        LEFT,           /* likewise, those in which an odd number of its steps were not made */
+        CROSSED,        /* name, column / 64: the columns in which it was cancelled or applied already */
         CHILD, CHILDREN, /* parent key, row: the arrivals of that child, less its departures; how many have any */
         PLACE,          /* row: its rowid, if that may differ from the recorded one */
         HOLDER, GRAVE,  /* handle: the row that has it; name: the row that this change has removed */
@@ -34,6 +33,7 @@ typedef enum effect {
         /* For decision.c, during an attempt: */
         MADE, REPORT,   /* row: the column_bit() of its steps so far; its entry in the list */
         IS_REFUSED, REFUSALS, /* name, column: its step was refused; row: how many of these still count */
+        WAS_DONE,       /* name, column: the entry of its last step, if an undo had made that already */
         REFERENCE,      /* row, foreign key: the reference that its last step has set */
         PASSED, FILLED, VACATED, /* parent key, by steps: the XOR of its rows; arrivals less departures; any of these */
         /* and for all further attempts: */

@@ -179,7 +179,8 @@ static bool read_row(planner *p, const row_item *row, crossing *ret_change) {
         const change_item *item = &row->item;
         const uint64_t source = p->log == p->request.branch ? p->origin.branch : 0;
         *ret_change = (crossing) { .name = item->crossing ?: rq_hash_mix(source, item->index) + item->sequence,
-                                   .age = lineage_age(row->version), .is_by_plan = item->crossing != 0 };
+                                   .index = item->index, .age = lineage_age(row->version),
+                                   .is_by_plan = item->crossing != 0 };
         if (!row_change_read(lineage_layout(row->version), rq_buf_bytes(&p->piece), item, &ret_change->change))
                 note(p, RQ_ECORRUPT);
         return is_well(p);

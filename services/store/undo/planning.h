@@ -33,6 +33,7 @@ typedef struct subject {
 typedef struct crossing {
         row_change change;
         uint64_t name;     /* of the ordinary change, which all steps that cancel or repeat it pass on */
+        uint64_t index;    /* of its entry */
         uint32_t age;      /* how often its table was rebuilt since */
         bool is_by_plan;   /* a step made the recorded change */
         bool is_restored;  /* it inserted a row of a restored table */

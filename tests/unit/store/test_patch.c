@@ -213,8 +213,9 @@ static const scenario scenarios[] = {
                 "DELETE FROM jar", "CREATE VIRTUAL TABLE f USING fts5(a); "
                 "CREATE TRIGGER u AFTER UPDATE ON jar BEGIN UPDATE OR IGNORE [f] SET a = 1; END", "UNDO 5",
                 "LEFT [\"f\",null," } },
-        { "a range with a deletion and its undo, which was undone since", {
-                JARS, "DELETE FROM jar", "UNDO 1", "UNDO 2", "UNDO 1 2", "LEFT", "SELECT count(*) FROM jar => 0" } },
+        { "an undo whose steps add up to nothing is undone", {
+                JARS, "DELETE FROM jar", "UNDO 1", "UNDO 1 2", "UNDO 2", "UNDO 3", "LEFT",
+                "SELECT count(*) FROM jar => 0" } },
         { "the orphans of a newer parent with the same key", {
                 SHOP, "DELETE FROM bill WHERE customer = 2; DELETE FROM customer WHERE id = 2",
                 "INSERT INTO customer VALUES(2, 'new'); INSERT INTO bill VALUES(3, 2, 'for new')",
