@@ -232,9 +232,9 @@ def single_privileges(c):
     for database in ("default", "shop"):
         admin.within(database).sql("CREATE TABLE orders(id INTEGER PRIMARY KEY)", "INSERT INTO orders VALUES(1)")
         for i, (privilege, table) in enumerate((("select", "orders"), ("insert", "orders"), *((name, None) for name in ("select", "delete", "schema", "past", "backup", "load", "branch")))):
+            b.open("about:blank")       # The last page polls with the former privilege.
             admin.role(f"{database}{i}", grant(privilege, database, table))
             admin.json("POST", "/access/users/user", {"roles": ["user", f"{database}{i}"]})
-            b.open("about:blank")
             console = Console(b, f"http://{login('user', user.token)}{admin.node.address()}")
             for page in shown(b, "nav a"):
                 console.page(page)
