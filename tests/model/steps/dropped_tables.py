@@ -37,6 +37,10 @@ def is_testable(trial, entry):
         return False        # It dropped a full-text index, too.
     if any(serial in state.tables for serial in lost.keys() - states[0].tables.keys() for state in states):
         return False        # The table has been restored already.
+    rebuilt = {serial for state in trial.model.timeline[entry.begin + 1:entry.end + 1]
+               for serial, how in state.migrated.items() if how in ("rebuilt", "reshaped")}
+    if (lost.keys() & rebuilt) - trial.model.tables.keys():
+        return False        # The copy is gone, so the original comes back. The model takes the two for one table.
     # If the table was renamed since, its old state may come back next to it.
     return all(serial not in trial.model.tables or trial.model.serial_of(table.name) for serial, table in lost.items())
 

@@ -236,6 +236,12 @@ def tables_that_were_dropped_or_replaced(c):
         code, out, err = rqctl(c, node, "--yes", "undo", str(index))
         c.check(code == 1 and "--as-of" in out + err and '"results"' not in err, "%s: the way to the old table: %d %s %s" % (mistake, code, out, err))
         c.check([part for part in content(lambda sql: query(node, sql)) if part[0] != "p"] == before, "%s: the table is untouched" % mistake)
+    for removal in ("DROP TABLE t", "ALTER TABLE t RENAME TO copy"):
+        execute(node, "DROP TABLE IF EXISTS t", "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "INSERT INTO t VALUES(1, 'old')")
+        index = write(node, "CREATE TABLE n(id INTEGER PRIMARY KEY)", "INSERT INTO n SELECT id FROM t", "DROP TABLE t", "ALTER TABLE n RENAME TO t")
+        execute(node, removal)
+        said = rqctl(c, node, "--yes", "undo", str(index))
+        c.check(query(node, "SELECT * FROM t") == [(1, "old")], "the original of a rebuild, after %s: %s" % (removal, said))
     execute(node, "CREATE TABLE log(x)", "INSERT INTO log VALUES(1), (1), (2)")
     first = write(node, "DELETE FROM log WHERE x = 2")
     last = write(node, "DELETE FROM log", "DROP TABLE log")
