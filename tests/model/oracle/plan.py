@@ -93,7 +93,13 @@ class Plan:
         later = in_effect([change for change in changes_of(self.since) if change.table in related])
         origins = {change.origin for change in self.chosen}
         return (self.is_complete() and not self.may_be_uncertain() and all(c.origin in origins for c in later)
-                and not any(state.migrated for state in self.path[1:]))
+                and not any(state.migrated for state in self.path[1:]) and not self.has_replaced_parent())
+
+    def has_replaced_parent(self):
+        """A rare case: another table has taken the name of a parent table."""
+        names = {name for serial in self.written for name in self.table(serial).references.values()}
+        return any(named(self.start, name) not in (None, named(self.present, name))
+                   for name in names if named(self.present, name) and named(self.start, name) not in self.present)
 
     def has_violation_in_the_way(self):
         """Whether a row that already violates a foreign key is changed by the undo, or is in a WITHOUT ROWID table."""
