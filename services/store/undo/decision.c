@@ -233,6 +233,16 @@ static void pass_parent_keys(const decision *d) {
         }
 }
 
+/* Whether the step brings back a row that this plan has deleted, without the values that a rebuild has added. */
+static bool loses_values(const decision *d) {
+        const row_change *c = &d->step.change;
+        const catalog_table *t = table_of(d);
+        for (uint32_t i = 0; c->from.cells == NULL && c->layout->converts && i < t->column_count; i++)
+                if (!t->columns[i].generated && !row_has_value(t, c->to.cells, i))
+                        return get(d, MADE, d->row) != 0;
+        return false;
+}
+
 static void note_made(const decision *d) {
         const row_change *c = &d->step.change;
         const catalog_table *t = table_of(d);
@@ -414,6 +424,8 @@ void decision_take(decision *d, const crossing *planned) {
         leave_crossed_columns(d);
         const uint64_t refused = any(d, d->pending) ? judge(d) : 0;
         const bool is_made = any(d, d->pending);
+        if (is_made && loses_values(d))
+                learn(d, IS_HELD, d->row);
         if (is_made)
                 note_made(d);
         if (d->why[0] != '\0')

@@ -383,11 +383,25 @@ rq_err lineage_find(lineage *l, uint64_t statements, rq_bytes piece, const chang
         return l->error;
 }
 
-bool lineage_add_row(lineage_version *v, const change_item *item, bool in_patch) {
+/* The XOR of a hash for each value that it changes, or of one for the whole row. */
+static uint64_t hash_change(const lineage_version *v, rq_bytes piece, const change_item *item, uint64_t name) {
+        change_reader old = { .bytes = piece, .at = item->old_at }, new = { .bytes = piece, .at = item->new_at };
+        change_cell from, to;
+        uint64_t hash = 0;
+        name = rq_hash_mix(0, name);
+        if (item->kind != CHANGE_UPDATE)
+                return name;
+        for (uint64_t i = 0; i < v->recorded.columns && change_get_cell(&old, NULL, &from) &&
+                             change_get_cell(&new, &from, &to); i++)
+                hash ^= row_cells_match(&from, &to) ? 0 : rq_hash_mix(name, (uintptr_t) v->columns[i]);
+        return hash;
+}
+
+bool lineage_add_row(lineage_version *v, rq_bytes piece, const change_item *item, uint64_t name, bool in_patch) {
         const uint64_t index = item->index;
         v->track->has_patch_values |= in_patch && item->kind != CHANGE_DELETE;
         v->has_patch_rows |= in_patch;
-        v->track->has_patch_rows |= in_patch;
+        v->track->net_change ^= in_patch ? hash_change(v, piece, item, name) : 0;
         if (index != v->track->last_write)
                 v->track->previous_write = RQ_TAKE(v->track->last_write, index);
         return in_patch || index == v->track->restored.index;

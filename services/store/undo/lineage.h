@@ -24,8 +24,8 @@ lineage *lineage_free(lineage *l);
 /* The first pass: all changes, in order. Errors: RQ_ENOMEM. */
 rq_err lineage_add_statement(lineage *l, const change_item *item, bool in_patch);
 rq_err lineage_add_reload(lineage *l, const change_item *item, bool in_patch);
-/* Whether a plan may have a step for it. */
-bool lineage_add_row(lineage_version *v, const change_item *item, bool in_patch);
+/* Whether a plan may have a step for it. name: what a change shares with its undos. */
+bool lineage_add_row(lineage_version *v, rq_bytes piece, const change_item *item, uint64_t name, bool in_patch);
 
 /* Ends the first pass. The catalog outlives the lineage. Errors: RQ_ENOMEM. */
 rq_err lineage_resolve(lineage *l, const catalog *now, const change_filter *filter);

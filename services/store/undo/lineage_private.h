@@ -34,7 +34,8 @@ typedef struct track {
         bool is_unfollowed;          /* some of the patch's changes can't be mapped to its columns */
         bool added_column;           /* by an ADD COLUMN */
         bool is_converted;           /* a migration may have changed the types of its values */
-        bool has_patch_rows, has_patch_values; /* the latter: inserts or updates */
+        bool has_patch_values;       /* inserts or updates */
+        uint64_t net_change;         /* 0: the patch has changed no row, or has cancelled each change again */
         uint32_t rebuilds, versions;
         uint64_t last_write, previous_write; /* the last two entries that changed its rows */
         event created, dropped, renamed, rebuilt, narrowed, reloaded, restored;

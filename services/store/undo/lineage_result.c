@@ -7,7 +7,7 @@
 #define HOW_TO_GET_IT "rqctl dump FILE TABLE --as-of %" PRIu64 " saves it as it was"
 
 static void find_problem(const lineage *l, track *t) {
-        const bool is_older = !t->created.in_patch && !t->is_shadow, has_rows = t->has_patch_rows;
+        const bool is_older = !t->created.in_patch && !t->is_shadow, has_rows = t->net_change != 0;
         const track *heir = t->exists && t->former_name != NULL ? track_find(l, t->former_name) : NULL;
         if (t->is_copy && has_rows && !t->rebuilt.in_patch)
                 track_set_problem(t, "these rows were copied for the rebuild that request %" PRIu64 " completed",
@@ -75,8 +75,10 @@ static void resolve_layout(lineage *l, lineage_version *v) {
         }
         v->lacks_columns = found < v->layout.count;
         /* Later writes to a lost column count, too: they would go unnoticed. */
-        t->is_unfollowed |= (v->has_patch_rows && found == 0) || (t->has_patch_rows && lost != NULL);
-        if (t->has_patch_rows && lost != NULL)
+        t->is_unfollowed |= (v->has_patch_rows && found == 0) || lost != NULL;
+        if (t->net_change == 0)
+                return;
+        if (lost != NULL)
                 track_set_problem(t, "a rebuild of this table removed the column %.40s and added another, so its "
                                      "values can't be assigned%s", lost->name,
                                   l->before != 0 ? ". rqsql --as-of reads the old rows" : "");

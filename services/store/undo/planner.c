@@ -174,12 +174,15 @@ static void take_other(planner *p, const change_item *item) {
                                                     .name = sql_start(item->text) });
 }
 
+static uint64_t name_of(const planner *p, const change_item *item) {
+        const uint64_t source = p->log == p->request.branch ? p->origin.branch : 0;
+        return item->crossing ?: rq_hash_mix(source, item->index) + item->sequence;
+}
+
 /* False: a failure. */
 static bool read_row(planner *p, const row_item *row, crossing *ret_change) {
         const change_item *item = &row->item;
-        const uint64_t source = p->log == p->request.branch ? p->origin.branch : 0;
-        *ret_change = (crossing) { .name = item->crossing ?: rq_hash_mix(source, item->index) + item->sequence,
-                                   .index = item->index, .age = lineage_age(row->version),
+        *ret_change = (crossing) { .name = name_of(p, item), .index = item->index, .age = lineage_age(row->version),
                                    .is_by_plan = item->crossing != 0 };
         if (!row_change_read(lineage_layout(row->version), rq_buf_bytes(&p->piece), item, &ret_change->change))
                 note(p, RQ_ECORRUPT);
@@ -278,7 +281,8 @@ static bool take_piece(planner *p) {
                 } else if ((row.version = version_of(p, &walk, &row.item)) == NULL) {
                         break;
                 } else if (p->pass <= SURVEY_LATER) {
-                        p->patch_rows += lineage_add_row(row.version, &row.item, p->pass == SURVEY_PATCH);
+                        p->patch_rows += lineage_add_row(row.version, walk.in.bytes, &row.item, name_of(p, &row.item),
+                                                         p->pass == SURVEY_PATCH);
                 } else if (is_backward(p)) {
                         note(p, rq_buf_append(&p->rows, &row, sizeof row));
                 } else {

@@ -33,6 +33,17 @@ typedef struct scenario {
 
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): long steps are concatenated */
 static const scenario scenarios[] = {
+        { "a dropped table is listed only if the requests changed it", {
+                JARS, "UPDATE jar SET price = price", "DELETE FROM jar WHERE price = 1; UPDATE jar SET price = 0",
+                "UNDO 2", "DROP TABLE jar", "UNDO 1", "LEFT", "UNDO 1 3", "LEFT", "UNDO 3",
+                "LEFT dropped this table" } },
+        { "a dropped table is listed if an undo in the range has reverted a part of a change", {
+                "CREATE TABLE t(id INTEGER PRIMARY KEY, a, b); INSERT INTO t VALUES(1, 1, 1)",
+                "UPDATE t SET a = 2, b = 2", "UPDATE t SET a = 3", "UNDO 1", "UNDO 2", "DROP TABLE t", "UNDO 1 4",
+                "LEFT dropped this table" } },
+        { "a deletion and its undo leave the values that a rebuild has computed since", {
+                JARS, "DELETE FROM jar", "UNDO 1", REBUILD("jar", "label TEXT PRIMARY KEY, price, tax", "*, price * 2"),
+                "UNDO 1 2", "LEFT", "SELECT * FROM jar ORDER BY 1 => a|1|2 b|2|4 c|3|6" } },
         { "unique values that were swapped", {
                 "CREATE TABLE t(id INTEGER PRIMARY KEY, u UNIQUE, d AS (u || 1)); INSERT INTO t VALUES(1,'a'),(2,'b')",
                 "UPDATE t SET u = 'c' WHERE id = 1; UPDATE t SET u = 'a' WHERE id = 2; "
