@@ -40,5 +40,6 @@ def still_to_revert(changes, chosen):
 
     changes: all changes of one row since the start of the requests.
     """
+    # A change that was undone and put back keeps its first position in the order.
     newest = {change.origin: change for change in in_effect(changes) if change in chosen}
-    return sorted(newest.values(), key=changes.index)
+    return list(newest.values())

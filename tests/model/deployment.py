@@ -88,13 +88,16 @@ class Deployment:
     def bounded(self, what, node, call):
         """Returns call(), but kills the node if its data directory grows without bound meanwhile."""
         def size():
-            return int(subprocess.run(["du", "-sB1", node.data_dir], capture_output=True, check=False).stdout.split()[0])
+            """None if du reports nothing, as when the directory is gone."""
+            words = subprocess.run(["du", "-sB1", node.data_dir], capture_output=True, check=False).stdout.split()
+            return int(words[0]) if words else None
 
         def guard():
             first = None
             while not done.wait(0.5):
-                first = first or size()
-                if size() > first + RUNAWAY_BYTES:
+                now = size()
+                first = now if first is None else first
+                if now is not None and now > first + RUNAWAY_BYTES:
                     killed.set()
                     node.kill_tree()
                     return

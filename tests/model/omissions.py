@@ -70,3 +70,11 @@ def check(plan, only, steps, omitted, skipped_tables):
     for kind, name in omitted:
         if not has_cause(plan, only, steps, kind, name):
             raise Fault("undo: names an omission without cause", "%s %s" % (kind, name))
+
+
+def check_counters(choice, sequences, omitted):
+    """An AUTOINCREMENT table is named if the undo has deleted a row that a statement inserted."""
+    for row, option in choice.items():
+        is_insert_undone = row.now and any(change.origin is change and not change.before for change in option.reverted)
+        if is_insert_undone and row.table.name in sequences and ("autoincrement", row.table.name) not in omitted:
+            raise Fault("undo: an AUTOINCREMENT table is not named", "%s; named: %s" % (row, omitted))

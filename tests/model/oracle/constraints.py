@@ -73,13 +73,23 @@ class Outcome:
         then = self.plan.start.get(row.table_serial, row.table).references.get(column)
         return named(self.plan.start, then), named(self.tables, row.table.references[column])
 
+    def has_replaced_parent(self, row, column):
+        old, new = self.parent_tables(row, column)
+        return bool(old and new) and old not in self.tables
+
+    def passes_replaced_parent(self):
+        """Whether a row would get a reference to a replaced table back for a while, as its changes are reverted."""
+        return any(version and version[column] not in (None, row.now and row.now[column])
+                   for row, option in self.moved.items() for version in option.versions
+                   for column in row.table.references if self.has_replaced_parent(row, column))
+
     def under_another_parent(self):
-        """The first half of sentence 8. As a rare case, references to a dropped table are restored."""
+        """The first half of sentence 8. References to a dropped table are restored, unless another has its name."""
         found = []
         for row, column, key in self.restored_references():
             old, new = self.parent_tables(row, column)
             former = holder(self.plan.start[old], self.plan.start[old].rows, key) if old in self.tables else None
-            if former != self.holder(new, key):
+            if self.has_replaced_parent(row, column) or former != self.holder(new, key):
                 found.append(row)
         return found
 
@@ -113,8 +123,10 @@ class Outcome:
                 continue
             since = max(change.position for change in option.reverted if change.column in (None, *parent.table.key))
             for child, column in self.children(parent.table.name, key):
-                changes = [c for c in self.plan.by_row[child] if c.position >= since and c.column in (None, column)]
-                yield parent, bool(self.staying(changes))
+                changes = [c for c in self.plan.by_row[child] if c.column in (None, column)]
+                later = self.staying([c for c in changes if c.position >= since])
+                # Sentence 3: a child that is as it was before the requests wasn't added.
+                yield parent, bool(set(later) & set(self.staying(changes)))
 
     def children(self, name, key):
         """The (row, column) that refer to a key both before and after the undo."""

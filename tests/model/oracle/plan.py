@@ -45,7 +45,7 @@ class Plan:
             outcome = Outcome(self, choice)
             blocked = outcome.collisions() + outcome.under_another_parent()
             if self.enforced and not blocked:
-                blocked = outcome.orphans()
+                blocked = outcome.orphans()     # These had no parent before the requests either, or lost its table.
                 self.leaves_orphans |= bool(blocked) or outcome.refers_to_dropped_table()
             if self.enforced and not blocked:
                 blocked = outcome.leaving_orphans()
@@ -82,9 +82,17 @@ class Plan:
         return (self.prescribed[row].versions[-1] != row.now and not changed_by_rebuild
                 and not self.may_skip_table(row.table_serial))
 
+    def is_certain(self, serial):
+        """Sentences 7 and 9: only a migration makes the identity of a table's rows uncertain."""
+        return not (self.may_skip_table(serial) or self.migrations(serial) & COPIED)
+
     def may_be_uncertain(self):
-        """Sentences 7 and 9: only a migration makes the identity of a row uncertain."""
-        return any(self.may_skip_table(serial) or self.migrations(serial) & COPIED for serial in self.written)
+        return not all(map(self.is_certain, self.written))
+
+    def successors(self, serial, names):
+        """The tables that now have one of a table's former names, if created or copied since the requests began."""
+        others = {named(self.present, name) for name in names} - {None, serial}
+        return {other for other in others if self.migrations(other) & {"created", *COPIED}}
 
     def is_undisturbed(self):
         """Whether the requests only changed rows, and no later change to their tables or children is in effect."""
@@ -93,13 +101,8 @@ class Plan:
         later = in_effect([change for change in changes_of(self.since) if change.table in related])
         origins = {change.origin for change in self.chosen}
         return (self.is_complete() and not self.may_be_uncertain() and all(c.origin in origins for c in later)
-                and not any(state.migrated for state in self.path[1:]) and not self.has_replaced_parent())
-
-    def has_replaced_parent(self):
-        """A rare case: another table has taken the name of a parent table."""
-        names = {name for serial in self.written for name in self.table(serial).references.values()}
-        return any(named(self.start, name) not in (None, named(self.present, name))
-                   for name in names if named(self.present, name) and named(self.start, name) not in self.present)
+                and not any(state.migrated for state in self.path[1:])
+                and not Outcome(self, self.prescribed).passes_replaced_parent())
 
     def has_violation_in_the_way(self):
         """Whether a row that already violates a foreign key is changed by the undo, or is in a WITHOUT ROWID table."""
@@ -113,8 +116,14 @@ class Plan:
                     return True
         return False
 
+    def has_unusable_parent(self):
+        """Whether a dropped parent table has left its name to one that SQLite doesn't accept as a parent."""
+        names = {name for row in self.rows for name in row.table.references.values()}
+        parents = [self.present.get(named(self.present, name)) for name in names]
+        return any(parent.kind != "table" or len(parent.key) != 1 for parent in parents if parent)
+
     def may_fail_on_foreign_keys(self):
-        return self.enforced and (self.leaves_orphans or self.has_violation_in_the_way())
+        return self.enforced and (self.leaves_orphans or self.has_unusable_parent() or self.has_violation_in_the_way())
 
 
 def changes_of(states):

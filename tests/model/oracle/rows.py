@@ -41,10 +41,15 @@ class Row:
         self.untouched, self.complete = self.option([]), self.option(self.free)
 
     def later_changes(self, change):
-        """Those in effect that this undo doesn't revert. To cancel or restore an older change counts as one."""
+        """Those in effect that this undo doesn't revert. To cancel or restore an older change counts as one.
+
+        Sentence 3: if a change is undone and put back, it is the first one that is in effect, not a new one.
+        """
         reverted = {other.origin for other in self.pending}
-        later = in_effect(self.changes[self.changes.index(change) + 1:])
-        return [other for other in later if other not in self.chosen and other.origin not in reverted
+        later = {}
+        for other in in_effect(self.changes[self.changes.index(change) + 1:]):
+            later.setdefault(other.origin, other)
+        return [other for other in later.values() if other not in self.chosen and other.origin not in reverted
                 and other.column in (None, *self.table.columns)]
 
     def is_protected(self, column, group):

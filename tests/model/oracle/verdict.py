@@ -2,9 +2,9 @@
 
 from collections import Counter
 
-from content import Fault, quoted
+from content import Fault, quoted, shown
 from oracle.constraints import Outcome, holder, named
-from oracle.listing import Listing
+from oracle.listing import LISTED_AT_MOST, Listing
 from oracle.matching import match
 
 KEYED, KEYLESS = "with a key", "without a key"
@@ -39,14 +39,37 @@ def require_only_skipped(what, plan, choice, listing):
                 raise Fault("%s: lists a row that isn't skipped" % what, "%s: %s" % (plan.table(serial).name, text))
 
 
+def without_warnings(plan, entries):
+    """A rare case: a renamed table is listed as a whole although it is reverted. That entry excuses no skipped row."""
+    entries = list(entries)
+    for serial in plan.written:
+        if plan.is_certain(serial) and plan.successors(serial, plan.names_of(serial)):
+            warning = next((one for one in entries if one[0] == plan.table(serial).name and one[1] is None), None)
+            if warning:
+                entries.remove(warning)
+    return entries
+
+
+def require_warnings(what, plan, choice, entries):
+    """The same rare case: the newer table may hold copies of the rows that were reverted."""
+    listed = {name for name, text, _ in entries if text is None}
+    for row, option in choice.items():
+        names = {state.tables[row.table_serial].name for state in plan.path
+                 if any(change in option.reverted for change in state.changes) and row.table_serial in state.tables}
+        is_reverted = row.table.kind == "table" and option.versions[-1] != row.now
+        is_due = is_reverted and plan.successors(row.table_serial, names) - plan.start.keys()
+        if is_due and row.table.name not in listed and len(entries) < LISTED_AT_MOST:
+            raise Fault("%s: a renamed table with a successor is not listed" % what, "%s; listed: %s" % (row, entries))
+
+
 def require_cause(what, plan, entries):
-    if entries and plan.is_undisturbed():
+    if without_warnings(plan, entries) and plan.is_undisturbed():
         raise Fault("%s: lists a row although nothing has disturbed it" % what, str(entries))
 
 
 def judge_undo(what, plan, actual, entries):
     """entries: the (table, row, why) that the undo listed."""
-    listing = Listing(plan, entries)
+    listing = Listing(plan, without_warnings(plan, entries))
     expected = {entry for row, option in plan.prescribed.items() if len(option.reverted) < len(row.pending)
                 for entry in listing.entries_of(row)}
 
@@ -85,20 +108,24 @@ def judge_apply(plan, actual):
     for row, option in choice.items():
         if any(change.before != change.after for change in row.staying(option)):
             raise Fault("apply: ignores a conflict or drops a change", str(row))
-        if option.versions[-1] and any(value is not None for value in lost_values(plan, row.wanted)):
-            raise Fault("apply: drops the value of a dropped column", str(row))
+    # A write to a dropped column is a conflict even if it was applied before.
+    kept = [change for change in plan.chosen
+            if change.table in plan.present and change.row in plan.start[change.table].rows]
+    if lost := [value for value in lost_values(plan, kept) if value is not None]:
+        raise Fault("apply: drops the value of a dropped column", shown(lost[:4]))
     require_same_parents("apply", plan, choice)
     return choice
 
 
 def had_lost_parent(plan, row):
     """Whether the branch made the row a child of a parent that the database no longer has, if only for a while."""
-    for column, name in row.table.references.items():
-        serial = named(plan.present, name)
-        then, now = plan.path[-1].tables.get(serial), plan.present.get(serial)
+    origin = plan.path[-1].tables
+    for column, name in origin.get(row.table_serial, row.table).references.items():
+        serial = named(origin, name)
+        then, now = origin.get(serial), plan.present.get(serial)
         keys = {version[column] for version in row.complete.versions[1:] if version}
         keys -= {None, row.now and row.now[column]}
-        if then and any(holder(then, then.rows, key) != holder(now, now.rows, key) for key in keys):
+        if then and any(holder(then, then.rows, key) != (now and holder(now, now.rows, key)) for key in keys):
             return True
     return False
 

@@ -48,7 +48,8 @@ def judge(trial, step, first, last, only, result):
         if not reason:
             raise Fault("undo: refused without cause", refusal)
         return "refused: " + reason
-    omissions.check(plan, only, steps, omitted, {table for table, row, _ in named if row is None})
+    skipped_tables = {table for table, row, _ in verdict.without_warnings(plan, named) if row is None}
+    omissions.check(plan, only, steps, omitted, skipped_tables)
     if all(entry.kind in ("rows", "vacuum") for _, entry in steps):
         verdict.require_cause("undo", plan, named)
     if refusal:
@@ -57,6 +58,8 @@ def judge(trial, step, first, last, only, result):
         raise Fault("undo: a strict undo is partial", str(result))
     content.require_same_schema("undo", trial.expected(), actual)
     choice = verdict.judge_undo("undo", plan, actual, named)
+    verdict.require_warnings("undo", plan, choice, named)
+    omissions.check_counters(choice, actual.sequences, omitted)
     trial.world.rows += verdict.count_rows(plan, choice)
     adopt(trial, step, choice, actual)
     return "rows left out" if named else "exact" if any(row.pending for row in plan.rows) else "nothing to do"
