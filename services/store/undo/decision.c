@@ -68,7 +68,8 @@ static bool has_changed_equals(const decision *d) {
 static const char *protection(const decision *d) {
         const row_change *c = &d->step.change;
         const catalog_table *t = table_of(d);
-        const bool is_changed_at_all = get(d, OF_ROW, d->row) != 0;
+        const uint64_t changes = get(d, OF_ROW, d->row);
+        const bool is_changed_at_all = changes != 0 && changes != get(d, WHEN_FREE, d->row);
         const bool is_gone = c->from.cells != NULL && get(d, IS_ABSENT, d->row) != 0,
                    is_exact = t->owner != NULL && subject_of(d->planning, t->owner)->is_exact;
         if (is_gone && c->to.cells == NULL && !d->planning->is_branch && !is_exact)
@@ -105,7 +106,7 @@ static void leave_changed_columns(decision *d) {
 
 /* Identifies what this step makes a child refer to. */
 static uint64_t reference_of(const decision *d, const link_end *end) {
-        return rq_hash_mix(rq_hash_mix(rq_hash_mix(d->step.name, end->to), d->row), end->cursor);
+        return rq_hash_mix(rq_hash_mix(0, d->steps), end->cursor);
 }
 
 /* A key of several columns is reverted as a whole, since a mixture may be another row's key. */
@@ -399,6 +400,7 @@ static uint64_t judge(decision *d) {
 void decision_take(decision *d, const crossing *planned) {
         const catalog_table *t = planned->change.layout->table;
         rq_assert(d->effects->current == &d->effects->attempt);
+        d->steps++;
         if (!step_describe(&d->step, planned))
                 return;
         if (planned->is_restored) {
@@ -450,7 +452,7 @@ void decision_begin_attempt(decision *d) {
         trial_restart(d->trial);
         d->script = (plan_writer) { .planning = d->planning, .out = d->script.out, .first_slot = PLAN_SLOTS / 2 };
         d->must_repeat = false;
-        d->halfway.size = 0;
+        d->steps = d->halfway.size = 0;
         d->contested = d->effects->contested.size / sizeof(uint64_t);
         d->planning->outcome.done = 0;
         for (subject *s = d->planning->subjects; s < d->planning->subjects + d->planning->now.table_count; s++)

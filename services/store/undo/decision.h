@@ -18,6 +18,7 @@ typedef struct decision {
         bool must_repeat;
         rq_buf halfway;   /* refusals that leave their row halfway, unless a further step offsets them */
         size_t contested; /* of the effects, when the attempt began */
+        uint64_t steps;   /* of the attempt, with the current one */
         /* Of the current step: */
         const crossing *planned;
         uint64_t row;

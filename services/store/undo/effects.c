@@ -248,7 +248,7 @@ void effects_follow(effects *e, const crossing *later, bool is_of_undo) {
         const uint64_t row = trace(e, later, HOLDER, GRAVE, true);
         effects_add(e, later, row, NULL);
         if (c->layout->table->owner != NULL && to == 0 && effects_get(e, IS_ABSENT, row, 0) == 0)
-                effects_set(e, OF_ROW, row, 0, 0); /* another row has come and gone */
+                effects_set(e, WHEN_FREE, row, 0, effects_get(e, OF_ROW, row, 0));
         if (row == from && to == 0 && !c->from.has_key && !effects_is_watched(e, from))
                 effects_set(e, IS_BYSTANDER, row, 0, 1);
         if ((from == 0 || to == 0) && effects_get(e, IS_BYSTANDER, row, 0) != 0) {

@@ -19,6 +19,7 @@ typedef enum effect {
         OF_PARENT,      /* parent key: the XOR of the rows that have taken it or given it up */
         HAD_NEWCOMER,   /* parent key: an ordinary write has given it to a row */
         OF_EQUALS,      /* content, age: as OF_ROW, for all such rows without a key in a rebuilt table */
+        WHEN_FREE,      /* row of a virtual table: its OF_ROW when other rows had come and gone */
         IS_ABSENT,      /* row: it exists at one of the two points only */
         IS_LOST,        /* row: a rebuild has removed it */
         IS_BYSTANDER,   /* row: it has no key, and equals a row of the patch, but the patch never touches it */

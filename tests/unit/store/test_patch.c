@@ -44,6 +44,13 @@ static const scenario scenarios[] = {
         { "a deletion and its undo leave the values that a rebuild has computed since", {
                 JARS, "DELETE FROM jar", "UNDO 1", REBUILD("jar", "label TEXT PRIMARY KEY, price, tax", "*, price * 2"),
                 "UNDO 1 2", "LEFT", "SELECT * FROM jar ORDER BY 1 => a|1|2 b|2|4 c|3|6" } },
+        { "a reference that passes a reused key, and then would end there", {
+                SHOP, "UPDATE bill SET customer = NULL WHERE id = 1; DELETE FROM customer WHERE id = 2", "UNDO 1",
+                "UNDO 2", "INSERT INTO customer VALUES(2, 'eva')", "UNDO 1 3", "LEFT [\"bill\",\"1\"",
+                BILLS "for max| for ida|ida" } },
+        { "a row of a full-text table that an undo has passed through twice", {
+                "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('x')", "DELETE FROM f", "UNDO 1",
+                "UPDATE f SET a = 'y'; DELETE FROM f", "UNDO 3", "UNDO 2 3", "LEFT", "SELECT count(*) FROM f => 0" } },
         { "unique values that were swapped", {
                 "CREATE TABLE t(id INTEGER PRIMARY KEY, u UNIQUE, d AS (u || 1)); INSERT INTO t VALUES(1,'a'),(2,'b')",
                 "UPDATE t SET u = 'c' WHERE id = 1; UPDATE t SET u = 'a' WHERE id = 2; "
