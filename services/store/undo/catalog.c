@@ -104,7 +104,8 @@ static int read_column(reader *r, sqlite3_stmt *row) {
         catalog_column *column = &columns[t->column_count++];
         *column = (catalog_column) { .name = strdup(text_of(row, COLUMN_NAME)), .in_key = key.position > 0,
                                      .affinity = affinity_of(text_of(row, COLUMN_TYPE)),
-                                     .generated = sqlite3_column_int(row, COLUMN_HIDDEN) != 0 };
+                                     .generated = sqlite3_column_int(row, COLUMN_HIDDEN) != 0,
+                                     .is_virtual = sqlite3_column_int(row, COLUMN_HIDDEN) == 2 };
         t->rowid_is_key |= column->in_key && t->has_rowid; /* unless the key turns out to have an index */
         const char *value = sqlite3_column_type(row, COLUMN_DEFAULT) != SQLITE_NULL ? text_of(row, COLUMN_DEFAULT)
                                                                                     : "NULL";

@@ -18,7 +18,7 @@ typedef struct catalog_column {
         catalog_affinity affinity;
         char *key_collation; /* of the primary key's index, or NULL */
         char *default_literal; /* its default as SQL, or NULL if that is not a literal */
-        bool in_key, generated;
+        bool in_key, generated, is_virtual; /* the last: generated, and not stored */
 } catalog_column;
 
 typedef struct catalog_table {

@@ -461,11 +461,12 @@ void decision_begin_attempt(decision *d) {
 
 /* If foreign keys are enforced, the log refuses a plan that leaves children without a parent. */
 static bool must_stay(const decision *d, uint64_t key) {
-        if (get(d, PASSED, key) == 0)
+        const uint64_t passed = get(d, PASSED, key);
+        if (passed == 0)
                 return false;
         if ((int64_t) get(d, FILLED, key) < 0)
                 return !d->planning->foreign_keys;
-        return (get(d, VACATED, key) | get(d, OF_PARENT, key) | get(d, HAD_NEWCOMER, key)) != 0;
+        return (get(d, VACATED, key) | get(d, OF_PARENT, key)) != 0 || (get(d, LATER_HOLDER, key) ?: passed) != passed;
 }
 
 bool decision_end_attempt(decision *d) {

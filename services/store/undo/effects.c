@@ -159,12 +159,13 @@ static void count_child(effects *e, uint64_t key, uint64_t child, int64_t change
                 contest(e, key);
 }
 
-static void pass_parent_key(effects *e, uint64_t key, uint64_t row, bool is_newcomer) {
+static void pass_parent_key(effects *e, uint64_t key, uint64_t row) {
         if (!effects_is_link_watched(e, key, true) && !effects_is_link_watched(e, key, false))
                 return;
         toggle(e, OF_PARENT, key, 0, row);
-        if (is_newcomer)
-                effects_set(e, HAD_NEWCOMER, key, 0, 1);
+        if (e->current == &e->lasting)
+                effects_set(e, LATER_HOLDER, key, 0,
+                            (effects_get(e, LATER_HOLDER, key, 0) ?: row) == row ? row : SEVERAL_ROWS);
         contest(e, key);
 }
 
@@ -177,8 +178,8 @@ void effects_add_links(effects *e, const crossing *added, uint64_t row, const bo
                         count_child(e, end.from, row, -1);
                         count_child(e, end.to, row, 1);
                 } else {
-                        pass_parent_key(e, end.from, row, false);
-                        pass_parent_key(e, end.to, row, !added->is_by_plan);
+                        pass_parent_key(e, end.from, row);
+                        pass_parent_key(e, end.to, row);
                 }
         }
 }

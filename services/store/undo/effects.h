@@ -17,7 +17,7 @@ typedef enum effect {
         OF_VALUE,       /* row, column: the XOR of names */
         OF_ROW,         /* row: likewise, for all of its values and for its existence */
         OF_PARENT,      /* parent key: the XOR of the rows that have taken it or given it up */
-        HAD_NEWCOMER,   /* parent key: an ordinary write has given it to a row */
+        LATER_HOLDER,   /* parent key: the row that has taken it or given it up since, or SEVERAL_ROWS */
         OF_EQUALS,      /* content, age: as OF_ROW, for all such rows without a key in a rebuilt table */
         WHEN_FREE,      /* row of a virtual table: its OF_ROW when other rows had come and gone */
         IS_ABSENT,      /* row: it exists at one of the two points only */
@@ -45,7 +45,7 @@ typedef enum effect {
         FIRST_EQUAL, NEXT_EQUAL, WHOLE_CONTENT,
 } effect;
 
-enum { NO_ROW = 1 };
+enum { NO_ROW = 1, SEVERAL_ROWS = 2 };
 
 typedef struct effects {
         planning *planning;

@@ -237,6 +237,8 @@ static void check_restored_statement(lineage *l, rq_bytes sql) {
                                           n->column != NULL ? n->column : n->table);
 }
 
+static bool is_from_before(const track *t) { return t->created.index == 0 || t->has_predecessor; }
+
 static void create_table(lineage *l, const sql_ddl *ddl, event now) {
         const char *name = ddl->table;
         if (restore(l, ddl, now))
@@ -246,7 +248,7 @@ static void create_table(lineage *l, const sql_ddl *ddl, event now) {
         if (t == NULL)
                 return;
         t->created = now;
-        t->has_predecessor = old != NULL && (old->created.index == 0 || old->has_predecessor);
+        t->has_predecessor = old != NULL && is_from_before(old);
         t->is_replacement = now.in_patch && t->has_predecessor;
 }
 
@@ -262,7 +264,7 @@ static void rebuild(lineage *l, track *original, track *copy, event now) {
         set_exists(l, copy, false);
         copy->is_copy = true;
         copy->rebuilt = now;
-        original->name = copy->name;
+        original->dropped_as = RQ_TAKE(original->name, copy->name);
         original->former_name = NULL;
         if (!original->rebuilt.in_patch)
                 original->rebuilt = original->dropped;
@@ -283,6 +285,18 @@ static void drop_table(lineage *l, track *t, event now) {
                 rebuild(l, t, successor, now);
 }
 
+/* A renamed table was dropped, and its successor was taken for its copy. But this table may be the copy as well. */
+static bool rivals_successor(const lineage *l, const track *t) {
+        EACH_TRACK(original, l) {
+                if (!is_named(original->dropped_as, t->name) || is_named(original->name, t->name) ||
+                    t->created.index == 0 || t->created.index > original->rebuilt.index)
+                        continue;
+                original->is_unfollowed = original->has_two_copies = true;
+                return true;
+        }
+        return false;
+}
+
 static void rename_table(lineage *l, track *t, const char *name, event now) {
         track *old = find_predecessor(l, name, t);
         const char *new_name = copy_name(l, rq_bytes_text(name));
@@ -296,6 +310,8 @@ static void rename_table(lineage *l, track *t, const char *name, event now) {
                 rebuild(l, old, t, now);
         else if (old != NULL && (!old->exists || t->created.index != 0))
                 t->is_replacement = true;
+        if (!t->is_copy)
+                t->has_predecessor |= rivals_successor(l, t) || (old != NULL && !old->exists && is_from_before(old));
 }
 
 /* SQLite drops and renames the shadow tables of a virtual table without recording a statement. */

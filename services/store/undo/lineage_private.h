@@ -24,6 +24,7 @@ typedef struct event { uint64_t index; bool in_patch; uint64_t statement; } even
 typedef struct track {
         struct track *next;          /* a newer one */
         const char *name, *former_name; /* the latter before the last rename, or NULL */
+        const char *dropped_as;      /* its name when the last rebuild dropped it */
         column *columns;             /* all that it is known to have had */
         bool exists, is_shadow;
         bool is_described;           /* all of its columns are known */
@@ -32,6 +33,7 @@ typedef struct track {
         bool is_replacement;         /* the patch has put it in place of a table that it can't bring back */
         bool has_predecessor;        /* a table from before the patch had its name */
         bool is_unfollowed;          /* some of the patch's changes can't be mapped to its columns */
+        bool has_two_copies;         /* either may be the one that continues it */
         bool added_column;           /* by an ADD COLUMN */
         bool is_converted;           /* a migration may have changed the types of its values */
         bool has_patch_values;       /* inserts or updates */

@@ -30,6 +30,9 @@ static void find_problem(const lineage *l, track *t) {
         if (t->reloaded.index != 0 && !t->is_shadow)
                 track_set_problem(t, "request %" PRIu64 " changed values without recording them. " HOW_TO_GET_IT,
                                   t->reloaded.index, t->reloaded.index - 1);
+        if (t->has_two_copies && has_rows)
+                track_set_problem(t, "the changed table was dropped, and this one or %.60s may be its copy. rqctl dump "
+                                     "FILE TABLE --as-of REQUEST saves an earlier state", t->dropped_as);
         if (t->is_replacement && has_rows)
                 track_set_problem(t, "this table has replaced another one, so its rows are kept. rqctl dump FILE TABLE "
                                      "--as-of REQUEST saves an earlier state");
@@ -57,6 +60,12 @@ static void resolve_track(lineage *l, track *t, const change_filter *filter) {
         track_end_columns(t);
 }
 
+/* A rebuild may have made it a virtual one. If it was one before, no values were recorded. */
+static bool stores_column(const lineage_version *v, uint32_t recorded) {
+        const int position = v->layout.positions[recorded];
+        return position >= 0 && !(v->layout.converts && v->layout.table->columns[position].is_virtual);
+}
+
 static void resolve_layout(lineage *l, lineage_version *v) {
         track *t = v->track;
         const column *lost = NULL;
@@ -72,8 +81,8 @@ static void resolve_layout(lineage *l, lineage_version *v) {
                 if (position >= 0)
                         v->layout.stable[position] = c->versions == t->versions;
                 lost = c->vanished && t->gained_column ? c : lost;
+                v->lacks_columns |= !stores_column(v, i);
         }
-        v->lacks_columns = found < v->layout.count;
         /* Later writes to a lost column count, too: they would go unnoticed. */
         t->is_unfollowed |= (v->has_patch_rows && found == 0) || lost != NULL;
         if (t->net_change == 0)
@@ -163,7 +172,7 @@ bool lineage_lacks_columns(const lineage_version *v) { return v->lacks_columns; 
 void lineage_check_values(const lineage *l, lineage_version *v, const change_item *item, omissions *omitted) {
         const bool is_undo = l->before != 0;
         for (uint32_t i = 0; i < v->layout.count; i++) {
-                column *c = v->layout.positions[i] < 0 ? v->columns[i] : NULL;
+                column *c = stores_column(v, i) ? NULL : v->columns[i];
                 if (c == NULL || c->is_omitted || !row_layout_gives_value(&v->layout, item->kind, is_undo, i))
                         continue;
                 omit_column(l, v->track, c, item->index, omitted);

@@ -198,8 +198,12 @@ void plan_run(const plan_input *input, undo_outcome *ret_outcome) {
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_TRIGGER, triggers, NULL);
         if (input->capture != NULL)
                 capture_crossing(input->capture, 0);
-        if (continues(&r) && input->foreign_keys)
-                check(&r, undo_keys_check(db, tables, count, &r.violations, violation, sizeof violation));
+        const int code = continues(&r) && input->foreign_keys
+                                 ? undo_keys_check(db, tables, count, &r.violations, violation, sizeof violation) : 0;
+        if (code == SQLITE_ERROR)
+                refuse(&r, "foreign key mismatch: a parent table lacks the key that its children refer to. PRAGMA "
+                           "foreign_key_check names it. Correct it, or run rqctl foreign-keys off");
+        check(&r, code);
         if (continues(&r) && violation[0] != '\0')
                 (void) snprintf(ret_outcome->problem, sizeof ret_outcome->problem,
                                 "%.320s. %s. If the row had no parent before, add one, or run rqctl foreign-keys off",

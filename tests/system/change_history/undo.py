@@ -247,6 +247,11 @@ def tables_that_were_dropped_or_replaced(c):
     last = write(node, "DELETE FROM log", "DROP TABLE log")
     code, out, err = rqctl(c, node, "--yes", "undo", "--from", str(first), "--to", str(last))
     c.check(code == 0 and query(node, "SELECT x FROM log ORDER BY x") == [(1,), (1,), (2,)], "a dropped table, and its earlier changes: %d %s %s" % (code, out, err))
+    execute(node, "CREATE TABLE child(p REFERENCES p)", "INSERT INTO child VALUES(2)")
+    index = write(node, "DELETE FROM child")
+    execute(node, "DROP TABLE p", "CREATE TABLE p(no_key)")
+    code, out, err = rqctl(c, node, "--yes", "undo", str(index))
+    c.check(code == 1 and "a parent table lacks the key" in err, "a parent without a key: %d %s %s" % (code, out, err))
 
 
 def restored_tables(c):

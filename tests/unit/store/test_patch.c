@@ -51,6 +51,26 @@ static const scenario scenarios[] = {
         { "a row of a full-text table that an undo has passed through twice", {
                 "CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('x')", "DELETE FROM f", "UNDO 1",
                 "UPDATE f SET a = 'y'; DELETE FROM f", "UNDO 3", "UNDO 2 3", "LEFT", "SELECT count(*) FROM f => 0" } },
+        { "children came to refer to a key while a row of the same requests had it", {
+                SHOP, "DELETE FROM bill WHERE id = 1", "DELETE FROM customer WHERE id = 2",
+                "INSERT INTO customer VALUES(2, 'eva')", "INSERT INTO bill VALUES(3, 2, 'for eva')",
+                "DELETE FROM customer WHERE id = 2", "UNDO 2 3", "LEFT would lose their parent",
+                BILLS "for ida|ida for eva|" } },
+        { "an older table has taken the name of a dropped parent", {
+                SHOP "; CREATE TABLE q(id INTEGER PRIMARY KEY, name); INSERT INTO q VALUES(1, 'other')",
+                "DELETE FROM bill", "DROP TABLE customer", "ALTER TABLE q RENAME TO customer", "UNDO 1",
+                "LEFT its parent", "SELECT count(*) FROM bill => 0" } },
+        { "a renamed table is rebuilt next to a newer one with its former name", {
+                JARS, "DELETE FROM jar",
+                "ALTER TABLE jar RENAME TO old; CREATE TABLE jar(label TEXT PRIMARY KEY, price)",
+                REBUILD("old", "label TEXT PRIMARY KEY, price", "*"), "UNDO 1", "LEFT or old may be its copy",
+                "SELECT count(*) FROM jar => 0" } },
+        { "a rebuild has made a changed column a virtual one", {
+                JARS, "UPDATE jar SET price = 0", REBUILD("jar", "label TEXT PRIMARY KEY, price AS (9)", "label"),
+                "UNDO 1", "LEFT jar.price" } },
+        { "a column that was virtual before its table was rebuilt", {
+                "CREATE TABLE t(a, b AS (a + 1)); INSERT INTO t VALUES(1)", "UPDATE t SET a = 5; DELETE FROM t",
+                REBUILD("t", "a, b AS (a + 1)", "a"), "UNDO 1", "NOT omitted", "SELECT * FROM t => 1|2" } },
         { "unique values that were swapped", {
                 "CREATE TABLE t(id INTEGER PRIMARY KEY, u UNIQUE, d AS (u || 1)); INSERT INTO t VALUES(1,'a'),(2,'b')",
                 "UPDATE t SET u = 'c' WHERE id = 1; UPDATE t SET u = 'a' WHERE id = 2; "
