@@ -69,6 +69,12 @@ def drop_column(rng, model, table):
     return {"sql": ["ALTER TABLE %s DROP COLUMN %s" % (quoted(table.name), quoted(name)), *again], "transaction": True}
 
 
+def computed_value(rng, model, table):
+    """An expression that never equals a default. It reads no REAL value, whose text depends on SQLite's version."""
+    sources = [table.columns[c] for c, declared in column_types(model, table).items() if declared not in ("REAL", "")]
+    return "'was ' || hex(substr(%s, 1, 6))" % quoted(rng.choice(sources)) if sources else "'filled'"
+
+
 def rebuild(rng, model, table):
     """SQLite's general procedure for ALTER TABLE: create, copy, drop, rename."""
     definitions, options = split_definitions(schema_of(model.db, table.name, ["table"])[0])
@@ -81,7 +87,10 @@ def rebuild(rng, model, table):
         constraints = [d for d in definitions if d.startswith("PRIMARY")]
         definitions = rng.sample(definitions[:len(definitions) - len(constraints)], len(definitions) - len(constraints)) + constraints
     elif change == "add":
-        definitions.insert(1, column_definition(rng, new_column_name(rng, model, table)))
+        name = new_column_name(rng, model, table)
+        definitions.insert(1, column_definition(rng, name))
+        if rng.random() < 0.6:
+            copied[name] = computed_value(rng, model, table)
     elif change == "filter":
         condition = " WHERE NOT (%s)" % Writer(rng, model, table).one_row()
     elif change != "nothing" and unused:

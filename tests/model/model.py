@@ -19,8 +19,8 @@ from content import listed, plain, quoted, strict
 # nocase: the key ignores case.
 Table = namedtuple("Table", "name kind columns defaults key uniques references locator nocase rows")
 # changes: those that led to this state. migrated: {table serial: how}, which is "created", "altered", "dropped",
-# "rebuilt", or "reshaped" for a rebuild that renamed a column.
-State = namedtuple("State", "tables changes migrated")
+# "rebuilt", or "reshaped" for a rebuild that renamed a column. request: the serial of the request that led to this state.
+State = namedtuple("State", "tables changes migrated request")
 # A virtual table can't have triggers, but this shadow table has a row for each of its rows.
 SHADOW_OF = {"fts": "_content", "rtree": "_rowid"}
 DDL = re.compile(r"(CREATE|DROP|ALTER) (?!TEMP|.*\btemp\.)")
@@ -35,9 +35,10 @@ class Model:
         self.is_enforcing = False
         self.moves = moves = []
         self.db.create_function("moved", -1, lambda *move: moves.append(move))       # A function that refers to self is never collected.
-        state, places = origin or (State({}, (), {}), {})
+        state, places = origin or (State({}, (), {}, None), {})
         self.places = dict(places)      # {table serial: {locator's value: row serial}}. A copy: several branches may share one origin.
         self.timeline = [state]
+        self.request_serial = next(serials)
         if origin is None:
             self.record_migration()
         self.watch()
@@ -78,6 +79,7 @@ class Model:
         accept: a last condition for the commit.
         """
         length, places, results = len(self.timeline), dict(self.places), []
+        self.request_serial = next(serials)
         self.enforce(self.foreign_keys and not unchecked)
         if transaction:
             self.db.execute("BEGIN")
@@ -160,7 +162,7 @@ class Model:
                 follow = self.follow_moves if table.kind == "table" else self.follow_virtual_moves
                 tables[serial], made = follow(serial, table, moves)
                 changes += made
-        self.timeline.append(State(tables, changes, {}))
+        self.timeline.append(State(tables, changes, {}, self.request_serial))
 
     def follow_moves(self, serial, table, moves):
         """moves: (old place, new place, *new values). Returns the table after them, and their changes."""
@@ -210,7 +212,7 @@ class Model:
         for serial in self.tables.keys() - tables.keys():
             changes += self.changes(serial, [(*item, None) for item in self.tables[serial].rows.items()], True)
             migrated[serial] = "dropped"
-        self.timeline.append(State(tables, changes, migrated))
+        self.timeline.append(State(tables, changes, migrated, self.request_serial))
 
     def describe(self, name, kind, old, renamed):
         def pragma(which, of):
@@ -256,7 +258,7 @@ class Model:
         for name, value in sequences.items():
             if not self.db.execute("UPDATE main.sqlite_sequence SET seq = ? WHERE name = ?", (max(value, counters.get(name, 0)), name)).rowcount:
                 self.db.execute("INSERT INTO main.sqlite_sequence VALUES(?, ?)", (name, value))
-        self.timeline.append(State(tables, changes, {}))
+        self.timeline.append(State(tables, changes, {}, next(serials)))
         self.watch()
 
     def fill(self, serial, table, rows):
@@ -272,7 +274,7 @@ class Model:
         for sql in schema:
             self.db.execute(sql)
         self.places[serial] = {}
-        self.timeline.append(State({**self.tables, serial: table._replace(rows={})}, (), {serial: "created"}))
+        self.timeline.append(State({**self.tables, serial: table._replace(rows={})}, (), {serial: "created"}, next(serials)))
 
 
 def failed(results):

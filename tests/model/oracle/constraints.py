@@ -17,8 +17,13 @@ def claims(table, version):
     return found
 
 
+def can_be_parent(table):
+    """The scripts' foreign keys have one column, and refer to the primary key."""
+    return table.kind == "table" and len(table.key) == 1
+
+
 def key_of(table, version):
-    return version[table.key[0]] if version and len(table.key) == 1 else None
+    return version[table.key[0]] if version and can_be_parent(table) else None
 
 
 def holder(table, rows, key):
@@ -71,7 +76,8 @@ class Outcome:
     def parent_tables(self, row, column):
         """The serials of the table that a column referred to before the requests, and of the one it refers to now."""
         then = self.plan.start.get(row.table_serial, row.table).references.get(column)
-        return named(self.plan.start, then), named(self.tables, row.table.references[column])
+        now = named(self.tables, row.table.references[column])
+        return named(self.plan.start, then), now if now and can_be_parent(self.tables[now]) else None
 
     def has_replaced_parent(self, row, column):
         old, new = self.parent_tables(row, column)

@@ -3,7 +3,8 @@
 from collections import defaultdict
 
 from changes import Change, in_effect
-from oracle.constraints import Outcome, key_of, named
+from oracle.constraints import Outcome, can_be_parent, key_of, named
+from oracle.rebuilds import names_in, with_two_copies
 from oracle.rows import Row
 
 COPIED = {"rebuilt", "reshaped", "dropped"}     # Migrations after which the rows of a table are copies.
@@ -21,6 +22,7 @@ class Plan:
         self.by_row = defaultdict(list)
         for change in [*earlier, *changes_of(self.states)]:
             self.by_row[change.row].append(change)
+        self.as_if_dropped = with_two_copies(self.states)
         self.written = {change.table for change in chosen}
         rows = (Row(self.table(table), self.by_row[row], self.chosen, self.old_columns(table), table in self.present)
                 for table, row in dict.fromkeys((change.table, change.row) for change in chosen))
@@ -36,7 +38,7 @@ class Plan:
         return set(self.start[serial].columns) if serial in self.start else set()
 
     def names_of(self, serial):
-        return {state.tables[serial].name for state in self.states if serial in state.tables}
+        return names_in(self.states, serial)
 
     def prescribe(self):
         """Reverts all unprotected values, and then takes rows out until sentences 8 and 9 hold."""
@@ -64,7 +66,7 @@ class Plan:
 
     def may_skip_table(self, serial):
         """The cases in which the manual says that a whole table is skipped."""
-        if serial not in self.present:
+        if serial not in self.present or serial in self.as_if_dropped:
             return True
         table = self.present[serial]
         if table.kind == "rtree":
@@ -87,7 +89,11 @@ class Plan:
         return not (self.may_skip_table(serial) or self.migrations(serial) & COPIED)
 
     def may_be_uncertain(self):
-        return not all(map(self.is_certain, self.written))
+        return not all(map(self.is_certain, self.written)) or self.has_parent_as_if_dropped()
+
+    def has_parent_as_if_dropped(self):
+        return any(named(self.present, name) in self.as_if_dropped
+                   for row in self.rows for name in row.table.references.values())
 
     def successors(self, serial, names):
         """The tables that now have one of a table's former names, if created or copied since the requests began."""
@@ -120,7 +126,7 @@ class Plan:
         """Whether a dropped parent table has left its name to one that SQLite doesn't accept as a parent."""
         names = {name for row in self.rows for name in row.table.references.values()}
         parents = [self.present.get(named(self.present, name)) for name in names]
-        return any(parent.kind != "table" or len(parent.key) != 1 for parent in parents if parent)
+        return not all(can_be_parent(parent) for parent in parents if parent)
 
     def may_fail_on_foreign_keys(self):
         return self.enforced and (self.leaves_orphans or self.has_unusable_parent() or self.has_violation_in_the_way())

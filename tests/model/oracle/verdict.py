@@ -6,6 +6,7 @@ from content import Fault, quoted, shown
 from oracle.constraints import Outcome, holder, named
 from oracle.listing import LISTED_AT_MOST, Listing
 from oracle.matching import match
+from oracle.rebuilds import names_in
 
 KEYED, KEYLESS = "with a key", "without a key"
 
@@ -50,14 +51,19 @@ def without_warnings(plan, entries):
     return entries
 
 
+def changes_table_with_successor(plan, row, option, names):
+    """Whether the option changes a row of a table that has left one of these names to a newer table."""
+    is_changed = row.table.kind == "table" and option.versions[-1] != row.now
+    return is_changed and bool(plan.successors(row.table_serial, names) - plan.start.keys())
+
+
 def require_warnings(what, plan, choice, entries):
     """The same rare case: the newer table may hold copies of the rows that were reverted."""
     listed = {name for name, text, _ in entries if text is None}
     for row, option in choice.items():
         names = {state.tables[row.table_serial].name for state in plan.path
                  if any(change in option.reverted for change in state.changes) and row.table_serial in state.tables}
-        is_reverted = row.table.kind == "table" and option.versions[-1] != row.now
-        is_due = is_reverted and plan.successors(row.table_serial, names) - plan.start.keys()
+        is_due = changes_table_with_successor(plan, row, option, names)
         if is_due and row.table.name not in listed and len(entries) < LISTED_AT_MOST:
             raise Fault("%s: a renamed table with a successor is not listed" % what, "%s; listed: %s" % (row, entries))
 
@@ -113,6 +119,10 @@ def judge_apply(plan, actual):
             if change.table in plan.present and change.row in plan.start[change.table].rows]
     if lost := [value for value in lost_values(plan, kept) if value is not None]:
         raise Fault("apply: drops the value of a dropped column", shown(lost[:4]))
+    for row, option in choice.items():
+        names = names_in(plan.path, row.table_serial)
+        if changes_table_with_successor(plan, row, option, names):
+            raise Fault("apply: writes to a renamed table with a successor", str(row))
     require_same_parents("apply", plan, choice)
     return choice
 
@@ -132,4 +142,5 @@ def had_lost_parent(plan, row):
 
 def may_conflict(plan):
     return (not plan.is_complete() or plan.may_be_uncertain()
+            or any(plan.successors(serial, plan.names_of(serial)) for serial in plan.written)
             or bool(lost_values(plan, plan.chosen)) or any(had_lost_parent(plan, row) for row in plan.rows))

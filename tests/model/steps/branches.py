@@ -9,6 +9,7 @@ from content import Fault
 from model import DDL, Model, failed
 from oracle import verdict
 from oracle.plan import plan_apply, way_back
+from oracle.rebuilds import has_false_rebuild
 from steps import action, generator
 from steps.undo import adopt, may_lack_changes, recent
 from steps.writes import compare_results, send
@@ -87,6 +88,8 @@ def reason_to_refuse(trial, branch, plan):
 def apply(trial, step):
     branch = trial.branch
     if not branch:
+        return "skipped"
+    if branch.origin.model is trial.model and has_false_rebuild(trial.model.timeline[branch.origin.end:]):
         return "skipped"
     path = "/db/branches/%s/apply" % branch.name
     reply = trial.deployment.bounded("apply", branch.node, lambda: trial.request(branch.node, "POST", path))

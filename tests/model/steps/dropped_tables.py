@@ -7,6 +7,7 @@ import generate_sql
 from content import Fault, quoted
 from oracle import verdict
 from oracle.plan import plan_undo
+from oracle.rebuilds import has_false_rebuild
 from steps import action, generator
 from steps.undo import adopt
 
@@ -30,6 +31,8 @@ def is_testable(trial, entry):
     if not entry or entry.model is not trial.model or entry.first != entry.last or not losses(entry):
         return False
     if entry.first < max([trial.killed_at + 1, *trial.kept_from.values()]):
+        return False
+    if has_false_rebuild(trial.model.timeline[entry.begin:]):
         return False
     before = trial.history[trial.history.index(entry) - 1]
     lost, states = losses(entry), trial.model.timeline[entry.end:]

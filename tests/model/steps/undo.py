@@ -10,6 +10,7 @@ import omissions
 from content import Fault
 from oracle import verdict
 from oracle.plan import plan_undo
+from oracle.rebuilds import has_false_rebuild
 from steps import action, generator
 
 # refusal: why nothing was done, or None. named: (table, row, why) of skipped rows. omitted: (kind, name).
@@ -126,6 +127,8 @@ def undo(trial, step):
               for item in state.tables.items()]
     if names and any((table.name in names) != (serial in only) for serial, table in tables):
         return "skipped"        # The name has meant different tables.
+    if first.model is trial.model and has_false_rebuild(trial.model.timeline[first.begin:]):
+        return "skipped"
     if by_time and (not trial.setup.get("timed") or kinds & {"schema", "opaque"}):
         return "skipped"
     if by_time:

@@ -1,0 +1,52 @@
+"""Unrelated migrations that the manual takes for a rebuild, because they have the same schema changes.
+
+states: the model's states from before the chosen requests to the present. A real rebuild is a single state, and the
+table keeps its serial.
+"""
+
+REBUILT = ("rebuilt", "reshaped")
+
+
+def names_in(states, serial):
+    return {state.tables[serial].name for state in states if serial in state.tables}
+
+
+def losses(states, kinds):
+    """Yields (position, serial) for each table that a migration of one of these kinds has dropped."""
+    for at, state in enumerate(states[1:], 1):
+        yield from ((at, serial) for serial, how in state.migrated.items() if how in kinds)
+
+
+def newer_tables(states, at):
+    """{serial: position of its creation or last rebuild} of the tables created since the start that exist at `at`."""
+    return {serial: position for position, state in enumerate(states[1:at], 1)
+            for serial, how in state.migrated.items() if how in ("created", *REBUILT) and serial in states[at].tables}
+
+
+def is_renamed_over(states, at, original):
+    """The first case: the original is dropped at `at`, and a newer table is then renamed to its name."""
+    name = states[at - 1].tables[original].name
+    return any(name in names_in(states[at:], serial) for serial in newer_tables(states, at).keys() - {original})
+
+
+def is_renamed_aside(states, at, original):
+    """The second case: a newer table gets a former name of the original, which is then dropped at `at`."""
+    before_request = [state for state in states[:at] if state.request != states[at].request]
+    is_one_request = names_in(before_request[-1:], original) != {states[at - 1].tables[original].name}
+    for serial, created in newer_tables(states, at).items():
+        writers = {state.request for state in states[created:at] if any(c.table == serial for c in state.changes)}
+        has_name = names_in(states[created:at], serial) & names_in(states[:at], original)
+        if serial != original and has_name and (is_one_request or len(writers) <= 1):
+            return True
+    return False
+
+
+def has_false_rebuild(states):
+    """Whether the manual takes a table for the copy of a dropped one. The model has two tables, so it can't judge."""
+    return any(is_renamed_over(states, *loss) or is_renamed_aside(states, *loss)
+               for loss in losses(states, ["dropped"]))
+
+
+def with_two_copies(states):
+    """The rebuilt tables for which the second case names another copy. They are skipped, and count as dropped."""
+    return {serial for at, serial in losses(states, REBUILT) if is_renamed_aside(states, at, serial)}
