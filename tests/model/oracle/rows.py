@@ -74,7 +74,15 @@ class Row:
                 versions.append(change.before and {c: change.before.get(c, v) for c, v in self.table.defaults.items()})
             else:
                 versions.append({**versions[-1], change.column: change.before[change.column]})
+        if reverted and self.table.kind == "fts" and self.was_undone_out_of_order():
+            versions[-1] = self.changes[0].before
         return Option(reverted, versions)
+
+    def was_undone_out_of_order(self):
+        """Whether the requests undid their own deletion of a full-text row after other writes to its rowid."""
+        earlier = in_effect(self.changes[:self.changes.index(self.pending[0])])
+        lasting = in_effect([change for change in self.changes if change in self.chosen])
+        return bool(earlier) and not {change.origin for change in earlier} & {change.origin for change in lasting}
 
     def invisible(self):
         """The values that look the same whether reverted or not, as when the requests changed them and back."""
