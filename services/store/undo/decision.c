@@ -218,6 +218,19 @@ static const char *try_step(decision *d, uint64_t place) {
 
 /* --- results ------------------------------------------------------------------------------------- */
 
+/* A rebuild may have left a parent out. Or a further step brings it back. */
+static void look_for_parents(const decision *d) {
+        const row_change *c = &d->step.change;
+        for (link_end end = {0}; link_end_next(&d->planning->now, c, &end);) {
+                if (!end.of_child || end.to == 0 || end.from == end.to || !link_end_is_in(&end, c, d->pending) ||
+                    !subject_of(d->planning, end.link->parent)->is_rebuilt ||
+                    trial_has_parent(d->trial, end.link, c->to.cells))
+                        continue;
+                effects_contest(d->effects, end.to);
+                set(d, IS_WANTING, end.to, 1);
+        }
+}
+
 static void pass_parent_keys(const decision *d) {
         const row_change *c = &d->step.change;
         for (link_end end = {0}; link_end_next(&d->planning->now, c, &end);) {
@@ -230,6 +243,7 @@ static void pass_parent_keys(const decision *d) {
                         set(d, PASSED, key, get(d, PASSED, key) ^ d->row);
                         set(d, FILLED, key, get(d, FILLED, key) + (arrives ? 1 : UINT64_MAX));
                         set(d, VACATED, key, get(d, VACATED, key) | !arrives);
+                        set(d, IS_WANTING, key, 0);
                 }
         }
 }
@@ -256,6 +270,7 @@ static void note_made(const decision *d) {
         s->attempt.has_new_rows |= d->pending[t->column_count];
         s->attempt.updated |= is_update(c) ? columns : 0;
         pass_parent_keys(d);
+        look_for_parents(d);
         if (d->continues)
                 set(d, MADE, d->row, get(d, MADE, d->row) | columns);
         if (c->to.cells == NULL || !has_hidden_rowid(t) || (c->from.has_key && !d->pending[t->column_count]))
@@ -350,6 +365,7 @@ static void check_restored_row(decision *d, const crossing *insert) {
         d->row = effects_trace(d->effects, &change, &(bool) {0}); /* it is the row that older steps expect */
         begin_step(d);
         const bool is_removed = is_crossed(d, t->column_count), is_orphan = leave_blocked_links(d) != 0;
+        look_for_parents(d);
         change.change = is_orphan ? row_change_inverse(&insert->change) : insert->change;
         (void) step_describe(&d->step, d->planned = &change);
         const char *why = is_orphan == is_removed || (is_orphan && get(d, OF_ROW, d->row) != 0)
@@ -476,7 +492,8 @@ bool decision_end_attempt(decision *d) {
                         learn(d, IS_HELD, refusals[i].row);
         const uint64_t *keys = (const uint64_t *) (const void *) d->effects->contested.data;
         for (size_t i = 0; i < d->effects->contested.size / sizeof *keys; i++) {
-                if (get(d, OF_PARENT, keys[i]) != 0 && effects_is_link_watched(d->effects, keys[i], true))
+                if (get(d, IS_WANTING, keys[i]) != 0 ||
+                    (get(d, OF_PARENT, keys[i]) != 0 && effects_is_link_watched(d->effects, keys[i], true)))
                         learn(d, IS_ORPHANING, keys[i]);
                 if (get(d, CHILDREN, keys[i]) == 0)
                         continue;

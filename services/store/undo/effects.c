@@ -144,7 +144,7 @@ bool effects_is_link_watched(const effects *e, uint64_t parent_key, bool of_chil
 
 /* --- changes ------------------------------------------------------------------------------------- */
 
-static void contest(effects *e, uint64_t key) {
+void effects_contest(effects *e, uint64_t key) {
         if (effects_learn(e, IS_CONTESTED, key))
                 planning_note(e->planning, rq_buf_append(&e->contested, &key, sizeof key));
 }
@@ -156,7 +156,7 @@ static void count_child(effects *e, uint64_t key, uint64_t child, int64_t change
         effects_set(e, CHILD, key, child, (uint64_t) after);
         effects_set(e, CHILDREN, key, 0, effects_get(e, CHILDREN, key, 0) + (after > 0) - (before > 0));
         if (after > 0)
-                contest(e, key);
+                effects_contest(e, key);
 }
 
 static void pass_parent_key(effects *e, uint64_t key, uint64_t row) {
@@ -166,7 +166,7 @@ static void pass_parent_key(effects *e, uint64_t key, uint64_t row) {
         if (e->current == &e->lasting)
                 effects_set(e, LATER_HOLDER, key, 0,
                             (effects_get(e, LATER_HOLDER, key, 0) ?: row) == row ? row : SEVERAL_ROWS);
-        contest(e, key);
+        effects_contest(e, key);
 }
 
 void effects_add_links(effects *e, const crossing *added, uint64_t row, const bool *columns) {

@@ -37,6 +37,7 @@ typedef enum effect {
         WAS_DONE,       /* name, column: the entry of its last step, if an undo had made that already */
         REFERENCE,      /* row, foreign key: the reference that its last step has set */
         PASSED, FILLED, VACATED, /* parent key, by steps: the XOR of its rows; arrivals less departures; any of these */
+        IS_WANTING,     /* parent key: a step has made a child refer to it, and no row has it so far */
         /* and for all further attempts: */
         IS_HELD,        /* row, or table: none of its steps is made */
         IS_PASSING,     /* reference: a further step replaces it */
@@ -80,6 +81,9 @@ uint64_t effects_trace(effects *e, const crossing *planned, bool *ret_continues)
 /* Adds these columns (step_writes()) of a change, or all with NULL; or only what they do to foreign keys. */
 void effects_add(effects *e, const crossing *added, uint64_t row, const bool *columns);
 void effects_add_links(effects *e, const crossing *added, uint64_t row, const bool *columns);
+
+/* Adds a parent key to `contested`. */
+void effects_contest(effects *e, uint64_t key);
 
 /* One end of a foreign key in a change's table. A parent key counts once, however many refer to it. */
 typedef struct link_end {

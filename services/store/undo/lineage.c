@@ -399,12 +399,13 @@ rq_err lineage_find(lineage *l, uint64_t statements, rq_bytes piece, const chang
         return l->error;
 }
 
-/* The XOR of a hash for each value that it changes, or of one for the whole row. */
+/* The XOR of a hash for each value that it changes, or of one for the whole row. Its undo in the same entry has the
+ * same. */
 static uint64_t hash_change(const lineage_version *v, rq_bytes piece, const change_item *item, uint64_t name) {
         change_reader old = { .bytes = piece, .at = item->old_at }, new = { .bytes = piece, .at = item->new_at };
         change_cell from, to;
         uint64_t hash = 0;
-        name = rq_hash_mix(0, name);
+        name = rq_hash_mix(rq_hash_mix(0, name), item->index);
         if (item->kind != CHANGE_UPDATE)
                 return name;
         for (uint64_t i = 0; i < v->recorded.columns && change_get_cell(&old, NULL, &from) &&

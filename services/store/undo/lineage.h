@@ -71,6 +71,7 @@ typedef struct lineage_result {
         bool has_predecessor;       /* a table that existed before the patch had its name */
         bool is_restored;           /* after the patch dropped it */
         bool only_deletes;          /* in the patch */
+        bool is_rebuilt;            /* during or after the patch */
         bool is_new;                /* it was created during or after the patch */
 } lineage_result;
 bool lineage_next(const lineage *l, lineage_result *result);

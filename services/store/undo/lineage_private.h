@@ -37,11 +37,12 @@ typedef struct track {
         bool added_column;           /* by an ADD COLUMN */
         bool is_converted;           /* a migration may have changed the types of its values */
         bool has_patch_values;       /* inserts or updates */
-        uint64_t net_change;         /* 0: the patch has changed no row, or has cancelled each change again */
+        uint64_t net_change;         /* 0: each entry of the patch has left its rows as they were */
         uint32_t rebuilds, versions;
         uint64_t last_write, previous_write; /* the last two entries that changed its rows */
         event created, dropped, renamed, rebuilt, narrowed, reloaded, restored;
         const catalog_table *table;
+        const struct track *heir;    /* a new table with a name under which the patch has changed this one */
         bool is_wanted;
         char problem[UNDO_WHY_BYTES];
 } track;

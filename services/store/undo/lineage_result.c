@@ -8,7 +8,6 @@
 
 static void find_problem(const lineage *l, track *t) {
         const bool is_older = !t->created.in_patch && !t->is_shadow, has_rows = t->net_change != 0;
-        const track *heir = t->exists && t->former_name != NULL ? track_find(l, t->former_name) : NULL;
         if (t->is_copy && has_rows && !t->rebuilt.in_patch)
                 track_set_problem(t, "these rows were copied for the rebuild that request %" PRIu64 " completed",
                                   t->rebuilt.index);
@@ -36,9 +35,9 @@ static void find_problem(const lineage *l, track *t) {
         if (t->is_replacement && has_rows)
                 track_set_problem(t, "this table has replaced another one, so its rows are kept. rqctl dump FILE TABLE "
                                      "--as-of REQUEST saves an earlier state");
-        if (heir != NULL && heir != t && heir->created.index != 0 && has_rows && !t->is_shadow)
+        if (t->heir != NULL && has_rows && !t->is_shadow)
                 track_set_problem(t, "the changes belong to this table, which was named %.60s. The table that has that "
-                                     "name now is not affected", t->former_name);
+                                     "name now is not affected", t->heir->name);
 }
 
 static bool is_wanted(const change_filter *filter, const char *name, const catalog_table *t) {
@@ -95,6 +94,12 @@ static void resolve_layout(lineage *l, lineage_version *v) {
                 track_set_problem(t, "this table has none of its former columns");
 }
 
+static void find_heir(const lineage *l, const lineage_version *v) {
+        const track *heir = v->has_patch_rows && v->track->exists ? track_find(l, v->name) : NULL;
+        if (heir != NULL && heir != v->track && heir->created.index != 0)
+                v->track->heir = heir;
+}
+
 rq_err lineage_resolve(lineage *l, const catalog *now, const change_filter *filter) {
         uint64_t key;
         size_t cursor = 0;
@@ -104,6 +109,7 @@ rq_err lineage_resolve(lineage *l, const catalog *now, const change_filter *filt
         for (lineage_version *v; l->error >= 0 && (v = rq_table_next(&l->versions, &cursor, &key)) != NULL;) {
                 v->track->is_wanted |= is_wanted(filter, v->name, NULL);
                 resolve_layout(l, v);
+                find_heir(l, v);
         }
         EACH_TRACK(t, l)
                 find_problem(l, t);
@@ -194,7 +200,7 @@ bool lineage_next(const lineage *l, lineage_result *result) {
                 .track = t, .name = had_other_name ? t->former_name : t->name,
                 .table = t->table, .is_shadow = t->is_shadow, .has_predecessor = t->has_predecessor,
                 .is_restored = t->restored.index != 0 && t->dropped.in_patch,
-                .only_deletes = !t->has_patch_values,
+                .only_deletes = !t->has_patch_values, .is_rebuilt = t->rebuilt.index != 0,
                 .problem = t->is_wanted && t->problem[0] != '\0' ? t->problem : NULL,
                 .is_new = t->created.index != 0 || t->restored.index != 0 || t->rebuilt.index != 0,
         };

@@ -339,7 +339,7 @@ static void end_survey(planner *p) {
         for (lineage_result t = {0}; is_well(p) && lineage_next(p->lineage, &t);)
                 if (t.table != NULL)
                         *subject_of(all, t.table) = (subject) {
-                                .only_inserts = !is_branch(p) && t.only_deletes,
+                                .only_inserts = !is_branch(p) && t.only_deletes, .is_rebuilt = t.is_rebuilt,
                                 .is_new = t.is_new, .is_replaced = t.has_predecessor, .is_restored = t.is_restored,
                         };
 }

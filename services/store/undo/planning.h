@@ -12,6 +12,7 @@ typedef struct subject {
         bool only_inserts;     /* as steps of an undo, which then run forward */
         bool needs_trial;      /* otherwise, each step leads to a state that the table has had */
         bool is_new;           /* created, rebuilt or restored since the patch began */
+        bool is_rebuilt;       /* so rows may be gone without a recorded change */
         bool is_replaced;      /* it has taken the name of another table, whose rows are gone */
         bool is_restored;      /* after the patch dropped it */
         bool is_partial;       /* some of its changes in the range are not in the patch */

@@ -1,7 +1,6 @@
 #include "undo/step_runner.h"
 
 #include "base/cleanup.h"
-#include "changes/change_walk.h"
 
 void step_runner_done(step_runner *r) {
         for (size_t i = 0; i < PLAN_SLOTS; i++)
@@ -66,10 +65,7 @@ static int take_shape(step_runner *r, uint64_t slot, change_reader *in) {
         return code;
 }
 
-static int bind_next(sqlite3_stmt *stmt, int number, change_reader *in) {
-        change_cell cell;
-        if (!change_get_cell(in, NULL, &cell))
-                return SQLITE_FORMAT;
+int step_bind(sqlite3_stmt *stmt, int number, change_cell cell) {
         const void *data = cell.bytes.size > 0 ? (const void *) cell.bytes.data : "";
         switch (cell.kind) {
         case VALUE_INTEGER: return sqlite3_bind_int64(stmt, number, cell.integer);
@@ -82,10 +78,11 @@ static int bind_next(sqlite3_stmt *stmt, int number, change_reader *in) {
 
 static int take_step(step_runner *r, uint64_t slot, change_reader *in) {
         sqlite3_stmt *stmt = r->shapes[slot].statement;
+        change_cell cell;
         uint64_t name;
         int code = stmt != NULL && change_get_word(in, &name) ? SQLITE_OK : SQLITE_FORMAT;
         for (int i = 1, count = sqlite3_bind_parameter_count(stmt); code == SQLITE_OK && i <= count; i++)
-                code = bind_next(stmt, i, in);
+                code = change_get_cell(in, NULL, &cell) ? step_bind(stmt, i, cell) : SQLITE_FORMAT;
         if (code != SQLITE_OK)
                 return code;
         if (r->capture != NULL)

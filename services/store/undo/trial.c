@@ -18,6 +18,7 @@ struct trial {
         plan_writer writer;
         rq_buf records;
         step_runner runner;
+        sqlite3_stmt *parent_queries[]; /* one for each link of the catalog */
 };
 
 static rq_err failure(void *arg) { return view_failure(arg); }
@@ -44,7 +45,7 @@ trial *trial_new(files *f, effects *e) {
                 { SQLITE_DBCONFIG_ENABLE_TRIGGER, 0 }, { SQLITE_DBCONFIG_ENABLE_FKEY, 0 },
                 { SQLITE_DBCONFIG_DEFENSIVE, 0 }, { SQLITE_DBCONFIG_DQS_DDL, 1 }, { SQLITE_DBCONFIG_DQS_DML, 1 },
         };
-        trial *t = calloc(1, sizeof *t);
+        trial *t = calloc(1, sizeof *t + e->planning->now.link_count * sizeof(sqlite3_stmt *));
         rq_err r = t != NULL ? view_new(f, &t->view) : RQ_ENOMEM;
         if (r >= 0) {
                 const entry_home home = { .failure = failure, .set_clock = set_clock, .arg = t->view, .is_view = true,
@@ -73,6 +74,8 @@ trial *trial_free(trial *t) {
         if (t == NULL)
                 return NULL;
         step_runner_done(&t->runner);
+        for (uint32_t i = 0; t->effects != NULL && i < t->effects->planning->now.link_count; i++)
+                (void) sqlite3_finalize(t->parent_queries[i]);
         if (t->context.db != NULL)
                 entry_context_done(&t->context);
         (void) view_free(t->view);
@@ -99,6 +102,25 @@ int trial_make(trial *t, const step *s) {
         if (code != SQLITE_OK && (view_failure(t->view) < 0 || sqlite3_get_autocommit(t->context.db)))
                 check(t, code);
         return code;
+}
+
+bool trial_has_parent(trial *t, const catalog_link *link, const change_cell *child) {
+        sqlite3_stmt **query = &t->parent_queries[link - t->effects->planning->now.links];
+        if (*query == NULL) {
+                sqlite3_str *sql = sqlite3_str_new(NULL);
+                sqlite3_str_appendf(sql, "SELECT 1 FROM main.\"%w\" WHERE 1", link->parent->name);
+                for (uint32_t i = 0; i < link->column_count; i++)
+                        sqlite3_str_appendf(sql, " AND \"%w\" = ?",
+                                            link->parent->columns[link->columns[i].parent].name);
+                char *text = sqlite3_str_finish(sql);
+                check(t, text != NULL ? sqlite3_prepare_v2(t->context.db, text, -1, query, NULL) : SQLITE_NOMEM);
+                sqlite3_free(text);
+        }
+        for (uint32_t i = 0; *query != NULL && i < link->column_count; i++)
+                check(t, step_bind(*query, (int) i + 1, child[link->columns[i].child]));
+        const bool is_found = *query != NULL && sqlite3_step(*query) == SQLITE_ROW;
+        check(t, sqlite3_reset(*query));
+        return is_found;
 }
 
 /* --- equal rows without a key: a list of rowids for each content in the patch ------------------------------------- */

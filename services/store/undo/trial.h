@@ -19,6 +19,9 @@ void trial_restart(trial *t);
 /* Returns SQLITE_OK, SQLITE_NOTFOUND or the extended code of an error, whose message is on the connection. */
 int trial_make(trial *t, const step *s);
 
+/* Whether a row has the key that this child refers to. */
+bool trial_has_parent(trial *t, const catalog_link *link, const change_cell *child);
+
 typedef enum equal_search { EQUAL_FOUND, EQUAL_NONE, EQUAL_AMBIGUOUS } equal_search;
 
 /* Finds a row without a key by its content. Each row is found once, unless trial_add_equal() adds it again. */

@@ -35,12 +35,20 @@ typedef struct scenario {
 static const scenario scenarios[] = {
         { "a dropped table is listed only if the requests changed it", {
                 JARS, "UPDATE jar SET price = price", "DELETE FROM jar WHERE price = 1; UPDATE jar SET price = 0",
-                "UNDO 2", "DROP TABLE jar", "UNDO 1", "LEFT", "UNDO 1 3", "LEFT", "UNDO 3",
+                "UNDO 2", "UNDO 2 3", "DROP TABLE jar", "UNDO 1", "LEFT", "UNDO 4", "LEFT", "UNDO 3",
                 "LEFT dropped this table" } },
-        { "a dropped table is listed if an undo in the range has reverted a part of a change", {
-                "CREATE TABLE t(id INTEGER PRIMARY KEY, a, b); INSERT INTO t VALUES(1, 1, 1)",
-                "UPDATE t SET a = 2, b = 2", "UPDATE t SET a = 3", "UNDO 1", "UNDO 2", "DROP TABLE t", "UNDO 1 4",
+        { "a dropped table is listed if a change that the requests had undone is back", {
+                JARS, "DELETE FROM jar", "UNDO 1", "UNDO 2", "DROP TABLE jar", "UNDO 1 2",
                 "LEFT dropped this table" } },
+        { "a rebuild has left out the parent of a deleted row", {
+                SHOP, "DELETE FROM bill",
+                "CREATE TABLE new_t(id INTEGER PRIMARY KEY, name); INSERT INTO new_t VALUES(1, 'ida'); "
+                "DROP TABLE customer; ALTER TABLE new_t RENAME TO customer",
+                "UNDO 1", "LEFT its parent", BILLS "for ida|ida" } },
+        { "children are restored before their parents in a rebuilt table", {
+                SHOP, "DELETE FROM bill; DELETE FROM customer",
+                REBUILD("customer", "id INTEGER PRIMARY KEY, name", "*"), "UNDO 1", "LEFT",
+                BILLS "for max|max for ida|ida" } },
         { "a deletion and its undo leave the values that a rebuild has computed since", {
                 JARS, "DELETE FROM jar", "UNDO 1", REBUILD("jar", "label TEXT PRIMARY KEY, price, tax", "*, price * 2"),
                 "UNDO 1 2", "LEFT", "SELECT * FROM jar ORDER BY 1 => a|1|2 b|2|4 c|3|6" } },
@@ -71,6 +79,10 @@ static const scenario scenarios[] = {
         { "a column that was virtual before its table was rebuilt", {
                 "CREATE TABLE t(a, b AS (a + 1)); INSERT INTO t VALUES(1)", "UPDATE t SET a = 5; DELETE FROM t",
                 REBUILD("t", "a, b AS (a + 1)", "a"), "UNDO 1", "NOT omitted", "SELECT * FROM t => 1|2" } },
+        { "a table has swapped names with a newer one", {
+                JARS, "DELETE FROM jar", "CREATE TABLE n(a)",
+                "ALTER TABLE jar RENAME TO x; ALTER TABLE n RENAME TO jar; ALTER TABLE x RENAME TO n", "UNDO 1",
+                "LEFT which was named jar", "SELECT count(*) FROM n => 3" } },
         { "unique values that were swapped", {
                 "CREATE TABLE t(id INTEGER PRIMARY KEY, u UNIQUE, d AS (u || 1)); INSERT INTO t VALUES(1,'a'),(2,'b')",
                 "UPDATE t SET u = 'c' WHERE id = 1; UPDATE t SET u = 'a' WHERE id = 2; "
