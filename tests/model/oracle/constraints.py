@@ -4,13 +4,14 @@ A choice is {Row: Option}, with an option for each row of a plan.
 """
 
 from changes import in_effect
+from oracle.rebuilds import REBUILT
 
 
 def claims(table, version):
     """The primary key and the UNIQUE values that a version of a row occupies."""
     found = set()
     for columns in (table.key, *table.uniques) if version else ():
-        values = [version[column] for column in columns]
+        values = [version.get(column) for column in columns]
         if values and None not in values:
             ignores_case = table.nocase and columns == table.key
             found.add((columns, *(v.lower() if ignores_case and isinstance(v, str) else v for v in values)))
@@ -63,7 +64,18 @@ class Outcome:
                 kept = set.intersection(*(claims(table, version) for version in versions.get(row, [now])))
                 keepers.update(dict.fromkeys(kept, row))
         return [row for row, option in self.moved.items() for version in option.versions
-                if any(keepers.get(claim, row.serial) != row.serial for claim in claims(row.table, version))]
+                for claim in claims(row.table, version) if keepers.get(claim, row.serial) != row.serial
+                and (claim in claims(row.table, option.versions[-1])
+                     or not self.yields(row.table, keepers[claim], claim))]
+
+    def yields(self, table, keeper, claim):
+        """Whether the keeper got the value within the requests, by a change that the undo can pass through."""
+        changes, chosen = self.plan.by_row.get(keeper, []), self.plan.chosen
+        for at, change in reversed(list(enumerate(changes))):
+            if change in chosen and claim in claims(table, change.after) - claims(table, change.before):
+                later = {other.column for other in in_effect(changes[at + 1:]) if other not in chosen}
+                return not (later if change.column is None else later & {None, change.column, *table.key})
+        return False
 
     def restored_references(self):
         """Yields (row, column, parent key)."""
@@ -83,11 +95,17 @@ class Outcome:
         old, new = self.parent_tables(row, column)
         return bool(old and new) and old not in self.tables
 
-    def passes_replaced_parent(self):
-        """Whether a row would get a reference to a replaced table back for a while, as its changes are reverted."""
-        return any(version and version[column] not in (None, row.now and row.now[column])
-                   for row, option in self.moved.items() for version in option.versions
-                   for column in row.table.references if self.has_replaced_parent(row, column))
+    def has_unknown_parent(self, row, column, key):
+        """Two rare cases: another table has replaced the parent table, or a rebuild may have left the parent out."""
+        new = self.parent_tables(row, column)[1]
+        is_rebuilt = not self.plan.migrations(new, self.plan.since).isdisjoint(REBUILT)
+        return self.has_replaced_parent(row, column) or (is_rebuilt and not self.holder(new, key))
+
+    def passes_unknown_parent(self):
+        """Whether a row would get a reference to such a parent back for a while, as its changes are reverted."""
+        return any(self.has_unknown_parent(row, column, version[column])
+                   for row, option in self.moved.items() for version in option.versions if version
+                   for column in row.table.references if version[column] not in (None, row.now and row.now[column]))
 
     def under_another_parent(self):
         """The first half of sentence 8. References to a dropped table are restored, unless another has its name."""
@@ -95,7 +113,7 @@ class Outcome:
         for row, column, key in self.restored_references():
             old, new = self.parent_tables(row, column)
             former = holder(self.plan.start[old], self.plan.start[old].rows, key) if old in self.tables else None
-            if self.has_replaced_parent(row, column) or former != self.holder(new, key):
+            if self.has_unknown_parent(row, column, key) or former != self.holder(new, key):
                 found.append(row)
         return found
 

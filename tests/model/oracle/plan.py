@@ -108,7 +108,7 @@ class Plan:
         origins = {change.origin for change in self.chosen}
         return (self.is_complete() and not self.may_be_uncertain() and all(c.origin in origins for c in later)
                 and not any(state.migrated for state in self.path[1:])
-                and not Outcome(self, self.prescribed).passes_replaced_parent())
+                and not Outcome(self, self.prescribed).passes_unknown_parent())
 
     def has_violation_in_the_way(self):
         """Whether a row that already violates a foreign key is changed by the undo, or is in a WITHOUT ROWID table."""
@@ -140,8 +140,12 @@ def changes_of(states):
 def plan_undo(model, begin, end, only=None, restored=()):
     """Undoes the timeline from `begin` to `end`. only: table serials. restored: dropped tables that are back, empty."""
     path = model.timeline[begin:end + 1]
-    chosen = [change for change in changes_of(path)
-              if (not change.by_migration or change.table in restored) and (not only or change.table in only)]
+    # The rows that an earlier restore has left out come back with any undo that includes the drop.
+    is_back = model.tables.keys() - path[-1].tables.keys()
+    left_out = {change for change in in_effect(changes_of(model.timeline[begin:]))
+                if change.table in is_back and model.timeline[change.position].migrated.get(change.table) == "dropped"}
+    chosen = [change for change in changes_of(path) if (not only or change.table in only)
+              and (not change.by_migration or change.table in restored or change in left_out)]
     return Plan(path, model.timeline[end:], chosen, model.foreign_keys)
 
 

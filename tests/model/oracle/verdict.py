@@ -143,4 +143,5 @@ def had_lost_parent(plan, row):
 def may_conflict(plan):
     return (not plan.is_complete() or plan.may_be_uncertain()
             or any(plan.successors(serial, plan.names_of(serial)) for serial in plan.written)
+            or Outcome(plan, plan.prescribed).passes_unknown_parent()
             or bool(lost_values(plan, plan.chosen)) or any(had_lost_parent(plan, row) for row in plan.rows))
