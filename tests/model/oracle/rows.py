@@ -63,6 +63,9 @@ class Row:
             return bool(changed)                                                        # 4
         if column in changed or None in changed or changed & set(self.table.key):
             return True                                                                 # 2, 4
+        # A rare case: a key change between two changes of the value was undone, which protects the second one.
+        if any(other.column in self.table.key for change in group[1:] for other in self.later_changes(change)):
+            return True
         return not has_key(self.table, self.now) and bool(changed & self.old_columns)   # 5
 
     def option(self, groups):
