@@ -344,6 +344,9 @@ static void leave_crossed_columns(decision *d) {
                 const bool is_second = d->pending[i] && effects_get(d->effects, WAS_DONE, name, i) == index;
                 if (!d->pending[i] || (!is_second && !is_crossed(d, i)))
                         continue;
+                if (is_second && i < table_of(d)->column_count && table_of(d)->columns[i].in_key &&
+                    get(d, MADE, d->row) != 0)
+                        learn(d, IS_HELD, d->row); /* so the key was changed later */
                 const uint64_t was_refused = effects_get(d->effects, IS_REFUSED, name, i);
                 leave_column(d, i);
                 set(d, REFUSALS, d->row, get(d, REFUSALS, d->row) - was_refused);

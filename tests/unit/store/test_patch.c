@@ -83,6 +83,10 @@ static const scenario scenarios[] = {
                 JARS, "DELETE FROM jar", "CREATE TABLE n(a)",
                 "ALTER TABLE jar RENAME TO x; ALTER TABLE n RENAME TO jar; ALTER TABLE x RENAME TO n", "UNDO 1",
                 "LEFT which was named jar", "SELECT count(*) FROM n => 3" } },
+        { "a key that an undo has only passed through was changed since", {
+                JARS, "UPDATE jar SET label = 'z' WHERE price = 1", "UPDATE jar SET price = 9 WHERE label = 'z'",
+                "UNDO 1", "UNDO 1 3", "UNDO 3", "UNDO 4", "LEFT [\"jar\"",
+                "SELECT * FROM jar WHERE label = 'z' => z|1" } },
         { "unique values that were swapped", {
                 "CREATE TABLE t(id INTEGER PRIMARY KEY, u UNIQUE, d AS (u || 1)); INSERT INTO t VALUES(1,'a'),(2,'b')",
                 "UPDATE t SET u = 'c' WHERE id = 1; UPDATE t SET u = 'a' WHERE id = 2; "
