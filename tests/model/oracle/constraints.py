@@ -68,6 +68,22 @@ class Outcome:
                 and (claim in claims(row.table, option.versions[-1])
                      or not self.yields(row.table, keepers[claim], claim))]
 
+    def blocked_on_the_way(self):
+        """A rare case: rows that need a value before the undo takes it from a row that got it after the requests."""
+        later = {change for state in self.plan.since[1:] for change in state.changes}
+        taken = {}      # {claim: (the row that has it, when the change was made whose reversal frees it)}
+        for row, option in self.moved.items():
+            for change in in_effect([change for change in row.changes if change in later]):
+                for claim in claims(row.table, change.after) - claims(row.table, change.before):
+                    freeing = [reverted for reverted, version in zip(option.reverted, option.versions[1:], strict=True)
+                               if claim not in claims(row.table, version)]
+                    if freeing and claim in claims(row.table, row.now):
+                        taken[claim] = row, freeing[0].position
+        return [row for row, option in self.moved.items()
+                for change, version in zip(option.reverted, option.versions[1:], strict=True)
+                for claim in claims(row.table, version) & taken.keys()
+                if taken[claim][0] is not row and taken[claim][1] < change.position]
+
     def yields(self, table, keeper, claim):
         """Whether the keeper got the value within the requests, by a change that the undo can pass through."""
         changes, chosen = self.plan.by_row.get(keeper, []), self.plan.chosen

@@ -45,7 +45,7 @@ class Plan:
         choice = {row: row.complete for row in self.rows}
         while True:
             outcome = Outcome(self, choice)
-            blocked = outcome.collisions() + outcome.under_another_parent()
+            blocked = outcome.collisions() + outcome.blocked_on_the_way() + outcome.under_another_parent()
             if self.enforced and not blocked:
                 blocked = outcome.orphans()     # These had no parent before the requests either, or lost its table.
                 self.leaves_orphans |= bool(blocked) or outcome.refers_to_dropped_table()
