@@ -274,6 +274,15 @@ static void rebuild(lineage *l, track *original, track *copy, event now) {
         set_exists(l, original, true);
 }
 
+/* Whether a table that replaces no other was created since the rename. That may be the copy. */
+static bool has_newer_table(const lineage *l, const track *renamed, const track *successor) {
+        EACH_TRACK(t, l)
+                if (t != successor && t->exists && !t->has_predecessor &&
+                    t->created.statement > renamed->renamed.statement)
+                        return true;
+        return false;
+}
+
 static void drop_table(lineage *l, track *t, event now) {
         track *successor = t->former_name != NULL ? track_find(l, t->former_name) : NULL;
         set_exists(l, t, false);
@@ -281,7 +290,7 @@ static void drop_table(lineage *l, track *t, event now) {
         t->restored = (event) {0};
         /* A table that is rotated, not rebuilt, has a successor that many requests write to. */
         if (successor != NULL && successor != t && successor->created.index != 0 &&
-            (t->renamed.index == now.index || successor->previous_write == 0))
+            (t->renamed.index == now.index || (successor->previous_write == 0 && !has_newer_table(l, t, successor))))
                 rebuild(l, t, successor, now);
 }
 

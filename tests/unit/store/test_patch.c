@@ -71,6 +71,11 @@ static const scenario scenarios[] = {
         { "a renamed table is rebuilt next to a newer one with its former name", {
                 JARS, "DELETE FROM jar",
                 "ALTER TABLE jar RENAME TO old; CREATE TABLE jar(label TEXT PRIMARY KEY, price)",
+                REBUILD("old", "label TEXT PRIMARY KEY, price", "*"), "UNDO 1", "LEFT which was named jar",
+                "SELECT (SELECT count(*) FROM jar), count(*) FROM old => 0|3" } },
+        { "the same in one request, where either table may be the copy", {
+                JARS, "DELETE FROM jar",
+                "ALTER TABLE jar RENAME TO old; CREATE TABLE jar(label TEXT PRIMARY KEY, price); "
                 REBUILD("old", "label TEXT PRIMARY KEY, price", "*"), "UNDO 1", "LEFT or old may be its copy",
                 "SELECT count(*) FROM jar => 0" } },
         { "a rebuild has made a changed column a virtual one", {
