@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from changes import Change, in_effect
 from oracle.constraints import Outcome, can_be_parent, key_of, named
-from oracle.rebuilds import names_in, with_two_copies
+from oracle.rebuilds import got_former_name, names_in
 from oracle.rows import Row
 
 COPIED = {"rebuilt", "reshaped", "dropped"}     # Migrations after which the rows of a table are copies.
@@ -22,7 +22,6 @@ class Plan:
         self.by_row = defaultdict(list)
         for change in [*earlier, *changes_of(self.states)]:
             self.by_row[change.row].append(change)
-        self.as_if_dropped = with_two_copies(self.states)
         self.written = {change.table for change in chosen}
         rows = (Row(self.table(table), self.by_row[row], self.chosen, self.old_columns(table), table in self.present)
                 for table, row in dict.fromkeys((change.table, change.row) for change in chosen))
@@ -66,7 +65,9 @@ class Plan:
 
     def may_skip_table(self, serial):
         """The cases in which the manual says that a whole table is skipped."""
-        if serial not in self.present or serial in self.as_if_dropped:
+        if serial not in self.present:
+            return True
+        if "created" in self.migrations(serial, self.path) and got_former_name(self.states, serial):
             return True
         table = self.present[serial]
         if table.kind == "rtree":
@@ -89,11 +90,7 @@ class Plan:
         return not (self.may_skip_table(serial) or self.migrations(serial) & COPIED)
 
     def may_be_uncertain(self):
-        return not all(map(self.is_certain, self.written)) or self.has_parent_as_if_dropped()
-
-    def has_parent_as_if_dropped(self):
-        return any(named(self.present, name) in self.as_if_dropped
-                   for row in self.rows for name in row.table.references.values())
+        return not all(map(self.is_certain, self.written))
 
     def successors(self, serial, names):
         """The tables that now have one of a table's former names, if created or copied since the requests began."""

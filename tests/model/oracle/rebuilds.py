@@ -4,6 +4,8 @@ states: the model's states from before the chosen requests to the present. A rea
 table keeps its serial.
 """
 
+from itertools import pairwise
+
 REBUILT = ("rebuilt", "reshaped")
 
 
@@ -11,10 +13,10 @@ def names_in(states, serial):
     return {state.tables[serial].name for state in states if serial in state.tables}
 
 
-def losses(states, kinds):
-    """Yields (position, serial) for each table that a migration of one of these kinds has dropped."""
+def losses(states):
+    """Yields (position, serial) for each table that was dropped."""
     for at, state in enumerate(states[1:], 1):
-        yield from ((at, serial) for serial, how in state.migrated.items() if how in kinds)
+        yield from ((at, serial) for serial, how in state.migrated.items() if how == "dropped")
 
 
 def newer_tables(states, at):
@@ -29,24 +31,40 @@ def is_renamed_over(states, at, original):
     return any(name in names_in(states[at:], serial) for serial in newer_tables(states, at).keys() - {original})
 
 
+def creates_new_name(states, at):
+    """Whether the state creates a table with a name that none had before. A rebuild does so for its copy."""
+    known = {table.name for state in states[:at] for table in state.tables.values()}
+    return any(how in REBUILT or (how == "created" and states[at].tables[serial].name not in known)
+               for serial, how in states[at].migrated.items())
+
+
 def is_renamed_aside(states, at, original):
     """The second case: a newer table gets a former name of the original, which is then dropped at `at`."""
     before_request = [state for state in states[:at] if state.request != states[at].request]
     is_one_request = names_in(before_request[-1:], original) != {states[at - 1].tables[original].name}
     for serial, created in newer_tables(states, at).items():
         writers = {state.request for state in states[created:at] if any(c.table == serial for c in state.changes)}
-        has_name = names_in(states[created:at], serial) & names_in(states[:at], original)
-        if serial != original and has_name and (is_one_request or len(writers) <= 1):
+        names = names_in(states[created:at], serial)
+        held = [position for position in range(at) if names_in([states[position]], original) & names]
+        if serial == original or not held:
+            continue
+        is_interrupted = any(creates_new_name(states, position) for position in range(held[-1] + 1, at))
+        if is_one_request or (len(writers) <= 1 and not is_interrupted):
             return True
     return False
 
 
 def has_false_rebuild(states):
     """Whether the manual takes a table for the copy of a dropped one. The model has two tables, so it can't judge."""
-    return any(is_renamed_over(states, *loss) or is_renamed_aside(states, *loss)
-               for loss in losses(states, ["dropped"]))
+    return any(is_renamed_over(states, *loss) or is_renamed_aside(states, *loss) for loss in losses(states))
 
 
-def with_two_copies(states):
-    """The rebuilt tables for which the second case names another copy. They are skipped, and count as dropped."""
-    return {serial for at, serial in losses(states, REBUILT) if is_renamed_aside(states, at, serial)}
+def got_former_name(states, serial):
+    """Whether the table has got a name that another table gave up by a rename."""
+    given_up = set()
+    for before, state in pairwise(states):
+        given_up |= {table.name for other, table in before.tables.items()
+                     if other != serial and other in state.tables and state.tables[other].name != table.name}
+        if names_in([state], serial) & given_up:
+            return True
+    return False
