@@ -155,8 +155,8 @@ size_t plan_put_result(plan_writer *w, const change_origin *origin, uint64_t scr
                 planning_note(p, change_put_state(w->out, one.name, (change_state) { one.kind, one.detail }));
                 end(w, start);
         }
-        for (uint32_t i = 0; i < p->now.table_count; i++)
-                if (p->subjects[i].attempt.is_written)
+        for (uint32_t i = 0; i < p->now.table_count; i++) /* for foreign keys, which no virtual table takes part in */
+                if (p->subjects[i].attempt.is_written && p->now.tables[i].kind != CATALOG_VIRTUAL)
                         put_texts(w, PLAN_WRITTEN, (const char *const[]) { p->now.tables[i].name }, 1);
         return result;
 }

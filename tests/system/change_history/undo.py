@@ -252,6 +252,9 @@ def tables_that_were_dropped_or_replaced(c):
     execute(node, "DROP TABLE p", "CREATE TABLE p(no_key)")
     code, out, err = rqctl(c, node, "--yes", "undo", str(index))
     c.check(code == 1 and "a parent table lacks the key" in err, "a parent without a key: %d %s %s" % (code, out, err))
+    execute(node, "DROP TABLE p", "CREATE VIRTUAL TABLE p USING fts5(a)", "INSERT INTO p VALUES('x')")
+    said = rqctl(c, node, "--yes", "undo", str(write(node, "DELETE FROM p")))
+    c.check(query(node, "SELECT * FROM p") == [("x",)], "a virtual table with a parent's name: %s" % (said,))
 
 
 def restored_tables(c):
