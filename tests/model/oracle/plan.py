@@ -120,8 +120,10 @@ class Plan:
         return False
 
     def has_unusable_parent(self):
-        """Whether a dropped parent table has left its name to one that SQLite doesn't accept as a parent."""
+        """Whether the undo changes the child or the ordinary parent of a foreign key that is a mismatch."""
         names = {name for row in self.rows for name in row.table.references.values()}
+        referenced = {name for table in self.present.values() for name in table.references.values()}
+        names |= referenced & {row.table.name for row in self.rows if row.table.kind == "table" and row.free}
         parents = [self.present.get(named(self.present, name)) for name in names]
         return not all(can_be_parent(parent) for parent in parents if parent)
 

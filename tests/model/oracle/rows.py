@@ -87,6 +87,13 @@ class Row:
         lasting = in_effect([change for change in self.changes if change in self.chosen])
         return bool(earlier) and not {change.origin for change in earlier} & {change.origin for change in lasting}
 
+    def was_recorded_under_another_key(self):
+        """A rare case: an undo after the requests cancelled or put back their key change, and other changes remain."""
+        of_key = [change for change in self.changes if change.column in self.table.key]
+        newest = {change.origin: change for change in of_key if change in self.chosen}
+        undone = {newest[change.origin] for change in of_key if change not in self.chosen and change.origin in newest}
+        return any(change is not key_change for key_change in undone for change in self.pending)
+
     def invisible(self):
         """The values that look the same whether reverted or not, as when the requests changed them and back."""
         return [group for group in self.free if self.option([group]).versions[-1] == self.now]

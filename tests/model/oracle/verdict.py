@@ -69,7 +69,10 @@ def require_warnings(what, plan, choice, entries):
 
 
 def require_cause(what, plan, entries):
-    if without_warnings(plan, entries) and plan.is_undisturbed():
+    def is_excused(entry):
+        listing = Listing(plan, [entry])
+        return entry[1] is not None and any(listing.has(r) for r in plan.rows if r.was_recorded_under_another_key())
+    if not all(map(is_excused, without_warnings(plan, entries))) and plan.is_undisturbed():
         raise Fault("%s: lists a row although nothing has disturbed it" % what, str(entries))
 
 
