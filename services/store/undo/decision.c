@@ -12,6 +12,8 @@
 #define CONVERTED_TEXT "a migration has changed the row with this key: it may be another row"
 #define AMBIGUOUS_TEXT "several rows have these values, and differ only in columns that were added since"
 
+enum { PARENT_IS_THERE = 1, PARENT_IS_MISSING };
+
 typedef struct refusal { uint64_t row, name, column; } refusal;
 
 static uint64_t get(const decision *d, effect kind, uint64_t key) {
@@ -218,16 +220,18 @@ static const char *try_step(decision *d, uint64_t place) {
 
 /* --- results ------------------------------------------------------------------------------------- */
 
-/* A rebuild may have left a parent out. Or a further step brings it back. */
+/* A rebuild may have left a parent out. A further step may still bring it back, or take it away. */
 static void look_for_parents(const decision *d) {
         const row_change *c = &d->step.change;
         for (link_end end = {0}; link_end_next(&d->planning->now, c, &end);) {
                 if (!end.of_child || end.to == 0 || end.from == end.to || !link_end_is_in(&end, c, d->pending) ||
-                    !subject_of(d->planning, end.link->parent)->is_rebuilt ||
-                    trial_has_parent(d->trial, end.link, c->to.cells))
+                    !subject_of(d->planning, end.link->parent)->is_rebuilt)
+                        continue;
+                const bool is_there = trial_has_parent(d->trial, end.link, c->to.cells);
+                if (is_there && !effects_is_link_watched(d->effects, end.to, false))
                         continue;
                 effects_contest(d->effects, end.to);
-                set(d, IS_WANTING, end.to, 1);
+                set(d, WANTED, end.to, is_there ? PARENT_IS_THERE : PARENT_IS_MISSING);
         }
 }
 
@@ -243,7 +247,8 @@ static void pass_parent_keys(const decision *d) {
                         set(d, PASSED, key, get(d, PASSED, key) ^ d->row);
                         set(d, FILLED, key, get(d, FILLED, key) + (arrives ? 1 : UINT64_MAX));
                         set(d, VACATED, key, get(d, VACATED, key) | !arrives);
-                        set(d, IS_WANTING, key, 0);
+                        if (get(d, WANTED, key) != 0)
+                                set(d, WANTED, key, arrives ? PARENT_IS_THERE : PARENT_IS_MISSING);
                 }
         }
 }
@@ -495,7 +500,7 @@ bool decision_end_attempt(decision *d) {
                         learn(d, IS_HELD, refusals[i].row);
         const uint64_t *keys = (const uint64_t *) (const void *) d->effects->contested.data;
         for (size_t i = 0; i < d->effects->contested.size / sizeof *keys; i++) {
-                if (get(d, IS_WANTING, keys[i]) != 0 ||
+                if (get(d, WANTED, keys[i]) == PARENT_IS_MISSING ||
                     (get(d, OF_PARENT, keys[i]) != 0 && effects_is_link_watched(d->effects, keys[i], true)))
                         learn(d, IS_ORPHANING, keys[i]);
                 if (get(d, CHILDREN, keys[i]) == 0)

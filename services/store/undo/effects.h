@@ -37,7 +37,7 @@ typedef enum effect {
         WAS_DONE,       /* name, column: the entry of its last step, if an undo had made that already */
         REFERENCE,      /* row, foreign key: the reference that its last step has set */
         PASSED, FILLED, VACATED, /* parent key, by steps: the XOR of its rows; arrivals less departures; any of these */
-        IS_WANTING,     /* parent key: a step has made a child refer to it, and no row has it so far */
+        WANTED,         /* key of a rebuilt parent that a step has made a child refer to: whether a row has it */
         /* and for all further attempts: */
         IS_HELD,        /* row, or table: none of its steps is made */
         IS_PASSING,     /* reference: a further step replaces it */

@@ -45,6 +45,11 @@ static const scenario scenarios[] = {
                 "CREATE TABLE new_t(id INTEGER PRIMARY KEY, name); INSERT INTO new_t VALUES(1, 'ida'); "
                 "DROP TABLE customer; ALTER TABLE new_t RENAME TO customer",
                 "UNDO 1", "LEFT its parent", BILLS "for ida|ida" } },
+        { "a row of a rebuilt table gives up the key of a restored orphan", {
+                SHOP "; INSERT INTO bill VALUES(3, 7, 'orphan')",
+                "UPDATE customer SET id = 7 WHERE id = 1; DELETE FROM bill WHERE id = 3; UPDATE bill SET note = 1",
+                REBUILD("customer", "id INTEGER PRIMARY KEY, name", "*"), "UNDO 1", "LEFT its parent",
+                BILLS "for max|max for ida|ida" } },
         { "children are restored before their parents in a rebuilt table", {
                 SHOP, "DELETE FROM bill; DELETE FROM customer",
                 REBUILD("customer", "id INTEGER PRIMARY KEY, name", "*"), "UNDO 1", "LEFT",
