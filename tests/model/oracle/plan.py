@@ -73,6 +73,9 @@ class Plan:
         if table.kind == "rtree":
             return serial not in self.start or any(change.table == serial for change in changes_of(self.since))
         columns = [state.tables[serial].columns.keys() for state in self.states if serial in state.tables]
+        if any(change.table == serial and not (change.before or change.after).keys() & columns[-1]
+               for change in self.chosen if change.before or change.after):
+            return True         # None of the former columns remains.
         is_reshaped = columns[0] - columns[-1] and columns[-1] - columns[0] and "rebuilt" in self.migrations(serial)
         dropped = {other for state in self.states[1:] for other, how in state.migrated.items() if how == "dropped"}
         replaces_another = any(self.names_of(other) & self.names_of(serial) for other in dropped - {serial})
@@ -96,6 +99,13 @@ class Plan:
         """The tables that now have one of a table's former names, if created or copied since the requests began."""
         others = {named(self.present, name) for name in names} - {None, serial}
         return {other for other in others if self.migrations(other) & {"created", *COPIED}}
+
+    def may_have_moved(self, change):
+        """Whether a column was added, and then one was dropped whose value an undo of this change would restore."""
+        columns = [state.tables[change.table].columns.keys() for state in self.states if change.table in state.tables]
+        in_row = {column for column, value in (change.before or {}).items() if value is not None}
+        restored = {change.column} if change.column else in_row
+        return any(then - columns[0] and (restored & then) - columns[-1] for then in columns)
 
     def is_undisturbed(self):
         """Whether the requests only changed rows, and no later change to their tables or children is in effect."""

@@ -41,10 +41,14 @@ def require_only_skipped(what, plan, choice, listing):
 
 
 def without_warnings(plan, entries):
-    """A rare case: a renamed table is listed as a whole although it is reverted. That entry excuses no skipped row."""
+    """Two rare cases list a table as a whole although it is reverted: it has a successor, or a column may have moved.
+
+    The table has one entry for both, which excuses no skipped row.
+    """
     entries = list(entries)
+    moved = {change.table for change in plan.chosen if plan.may_have_moved(change)}
     for serial in plan.written:
-        if plan.is_certain(serial) and plan.successors(serial, plan.names_of(serial)):
+        if plan.is_certain(serial) and (serial in moved or plan.successors(serial, plan.names_of(serial))):
             warning = next((one for one in entries if one[0] == plan.table(serial).name and one[1] is None), None)
             if warning:
                 entries.remove(warning)
@@ -58,7 +62,7 @@ def changes_table_with_successor(plan, row, option, names):
 
 
 def require_warnings(what, plan, choice, entries):
-    """The same rare case: the newer table may hold copies of the rows that were reverted."""
+    """The same rare cases: the newer table or column may hold copies of the wrong values."""
     listed = {name for name, text, _ in entries if text is None}
     for row, option in choice.items():
         names = {state.tables[row.table_serial].name for state in plan.path
@@ -66,6 +70,9 @@ def require_warnings(what, plan, choice, entries):
         is_due = changes_table_with_successor(plan, row, option, names)
         if is_due and row.table.name not in listed and len(entries) < LISTED_AT_MOST:
             raise Fault("%s: a renamed table with a successor is not listed" % what, "%s; listed: %s" % (row, entries))
+        is_due = any(map(plan.may_have_moved, option.reverted)) and plan.is_certain(row.table_serial)
+        if is_due and row.table.name not in listed and len(entries) < LISTED_AT_MOST:
+            raise Fault("%s: a table with a moved column is not listed" % what, "%s; listed: %s" % (row, entries))
 
 
 def require_cause(what, plan, entries):
