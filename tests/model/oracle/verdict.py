@@ -7,6 +7,7 @@ from oracle.constraints import Outcome, holder, named
 from oracle.listing import LISTED_AT_MOST, Listing
 from oracle.matching import match
 from oracle.rebuilds import names_in
+from oracle.rows import has_key
 
 KEYED, KEYLESS = "with a key", "without a key"
 
@@ -150,8 +151,16 @@ def had_lost_parent(plan, row):
     return False
 
 
+def was_written_without_key(row):
+    """A rare case: the branch changed the row while its key was NULL, and the database has changed another column."""
+    # These changes lead back from the branch, so `after` is the row that the branch found.
+    return any(other.column in row.old_columns for change in row.pending
+               if change.after and not has_key(row.table, change.after) for other in row.later_changes(change))
+
+
 def may_conflict(plan):
     return (not plan.is_complete() or plan.may_be_uncertain()
+            or any(was_written_without_key(row) or row.was_recorded_under_another_key() for row in plan.rows)
             or any(plan.successors(serial, plan.names_of(serial)) for serial in plan.written)
             or Outcome(plan, plan.prescribed).passes_unknown_parent()
             or bool(lost_values(plan, plan.chosen)) or any(had_lost_parent(plan, row) for row in plan.rows))
