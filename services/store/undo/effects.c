@@ -149,10 +149,14 @@ void effects_contest(effects *e, uint64_t key) {
                 planning_note(e->planning, rq_buf_append(&e->contested, &key, sizeof key));
 }
 
-static void count_child(effects *e, uint64_t key, uint64_t child, int64_t change) {
+/* A child that an ordinary write brings back has come anew, so that change counts twice. */
+static void count_child(effects *e, const crossing *added, uint64_t key, uint64_t child, int64_t change) {
         if (!effects_is_link_watched(e, key, false))
                 return;
-        const int64_t before = (int64_t) effects_get(e, CHILD, key, child), after = before + change;
+        const int64_t before = (int64_t) effects_get(e, CHILD, key, child);
+        if (before < 0 && change > 0 && !added->is_by_plan)
+                effects_set(e, IS_RETURN, key, added->name, 1);
+        const int64_t after = before + change * (effects_get(e, IS_RETURN, key, added->name) != 0 ? 2 : 1);
         effects_set(e, CHILD, key, child, (uint64_t) after);
         effects_set(e, CHILDREN, key, 0, effects_get(e, CHILDREN, key, 0) + (after > 0) - (before > 0));
         if (after > 0)
@@ -175,8 +179,8 @@ void effects_add_links(effects *e, const crossing *added, uint64_t row, const bo
                 if (end.from == end.to || (columns != NULL && !link_end_is_in(&end, c, columns)))
                         continue;
                 if (end.of_child) {
-                        count_child(e, end.from, row, -1);
-                        count_child(e, end.to, row, 1);
+                        count_child(e, added, end.from, row, -1);
+                        count_child(e, added, end.to, row, 1);
                 } else {
                         pass_parent_key(e, end.from, row);
                         pass_parent_key(e, end.to, row);

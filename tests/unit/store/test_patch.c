@@ -50,6 +50,10 @@ static const scenario scenarios[] = {
                 "UPDATE customer SET id = 7 WHERE id = 1; DELETE FROM bill WHERE id = 3; UPDATE bill SET note = 1",
                 REBUILD("customer", "id INTEGER PRIMARY KEY, name", "*"), "UNDO 1", "LEFT its parent",
                 BILLS "for max|max for ida|ida" } },
+        { "a child has left its parent and come back", {
+                SHOP "; INSERT INTO bill VALUES(3, 7, 'early')", "INSERT INTO customer VALUES(7, 'eva')",
+                "UPDATE bill SET customer = 1 WHERE id = 3", "UPDATE bill SET customer = 7 WHERE id = 3", "UNDO 1",
+                "LEFT would lose their parent", "UNDO 2 3", "UNDO 1", "LEFT", "SELECT count(*) FROM customer => 2" } },
         { "children are restored before their parents in a rebuilt table", {
                 SHOP, "DELETE FROM bill; DELETE FROM customer",
                 REBUILD("customer", "id INTEGER PRIMARY KEY, name", "*"), "UNDO 1", "LEFT",
