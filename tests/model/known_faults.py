@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Tests the oracle: it must reject each script in faults/ on version 0.5, and accept it on the current build.
 
-The first line of a script names the kind of failure that 0.5 must have.
+The first line of a script names the kind of failure that 0.5 must have, or "no fault" for a correct outcome.
 """
 
 import argparse
@@ -23,11 +23,11 @@ def check(version, rqd, directory, is_faulty):
     with contextlib.closing(Pool(rqd, directory)) as pool:
         for path in sorted((HERE / "faults").glob("*.jsonl")):
             text = path.read_text(encoding="utf-8")
-            expected = text.splitlines()[0].removeprefix("# ") if is_faulty else None
+            expected = text.splitlines()[0].removeprefix("# ") if is_faulty else "no fault"
             fault = script.replay(pool, *script.parse(text)).fault
-            passed = (fault and fault.kind) == expected
+            passed = (fault.kind if fault else "no fault") == expected
             if not passed:
-                print("FAIL %s on %s: expected %s, got %s" % (path.name, version, expected or "no fault", fault))
+                print("FAIL %s on %s: expected %s, got %s" % (path.name, version, expected, fault))
             yield passed
 
 

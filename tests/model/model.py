@@ -24,6 +24,7 @@ State = namedtuple("State", "tables changes migrated request")
 # A virtual table can't have triggers, but this shadow table has a row for each of its rows.
 SHADOW_OF = {"fts": "_content", "rtree": "_rowid"}
 DDL = re.compile(r"(CREATE|DROP|ALTER) (?!TEMP|.*\btemp\.)")
+COPY = re.compile(r"INSERT INTO .*? SELECT (.*)", re.S)     # The statement that fills the new table of a rebuild.
 serials = count(1)
 
 
@@ -78,7 +79,7 @@ class Model:
         unchecked: foreign keys are off. rebuild: the statements are one migration, described as in `record_migration`.
         accept: a last condition for the commit.
         """
-        length, places, results = len(self.timeline), dict(self.places), []
+        length, places, results, sources = len(self.timeline), dict(self.places), [], []
         self.request_serial = next(serials)
         self.enforce(self.foreign_keys and not unchecked)
         if transaction:
@@ -87,6 +88,8 @@ class Model:
             results.append(self.run(sql, record=not rebuild))
             if transaction and isinstance(results[-1], sqlite3.Error):
                 break
+            if rebuild and (copy := COPY.match(sql)) and not failed(results):
+                sources += self.selected(rebuild["table"], copy[1])
         if transaction:
             if accept and not failed(results) and not accept():
                 results.append(sqlite3.IntegrityError("the commit was refused"))
@@ -94,7 +97,7 @@ class Model:
         if transaction and failed(results):
             self.timeline[length:], self.places = [], places
         elif rebuild:
-            self.record_migration(rebuild)
+            self.record_migration(rebuild, sources)
         self.watch()
         return results
 
@@ -142,6 +145,12 @@ class Model:
         found = self.db.execute("SELECT %s, %s FROM main.%s" % (*columns, quoted(table.name)))
         return {row[0]: dict(zip(table.columns, map(strict, row[1:]))) for row in found}
 
+    def selected(self, name, select):
+        """The serials of a table's rows that `SELECT select` reads, in order. Adding the locator keeps the query plan."""
+        serial = self.serial_of(name)
+        found = self.db.execute("SELECT %s, %s" % (self.tables[serial].locator.format(""), select))
+        return [self.places[serial][row[0]] for row in found]
+
     def with_rows(self, serial, table, places, scanned=None):
         """A row of a virtual table is identified by its rowid alone."""
         scanned = self.scan(table) if scanned is None else scanned
@@ -186,8 +195,8 @@ class Model:
         return written, [Change(serial, row, None, table.rows.get(row), written.rows.get(row), len(self.timeline))
                          for row in rows]
 
-    def record_migration(self, rebuild=None):
-        """rebuild: {"table": its name, "renamed": {new column name: old one}}."""
+    def record_migration(self, rebuild=None, sources=()):
+        """rebuild: {"table": its name, "renamed": {new column name: old one}}. sources: the rows that it copied."""
         kinds = {name: kind for name, kind in content.kinds_of_tables(self.db).items() if kind != "index"}
         known = follow_rename({table.name: serial for serial, table in self.tables.items()}, kinds)
         tables, changes, migrated = {}, [], {}
@@ -197,7 +206,7 @@ class Model:
             rebuilt = old is not None and rebuild is not None and rebuild["table"] == name
             table = self.describe(name, kind, old, rebuild.get("renamed", {}) if rebuilt else None)
             scanned = self.scan(table)
-            places = relocated(old, table, scanned) if rebuilt else self.places.get(serial, {})
+            places = copied(old, table, scanned, sources) if rebuilt else self.places.get(serial, {})
             tables[serial] = table = self.with_rows(serial, table, places, scanned)
             if old is None:
                 migrated[serial] = "created"
@@ -285,6 +294,21 @@ def follow_rename(known, names):
     """{name: serial} after one statement: if one name disappeared and one appeared, it was a rename."""
     gone, new = known.keys() - set(names), set(names) - known.keys()
     return {**known, new.pop(): known[gone.pop()]} if len(gone) == len(new) == 1 else known
+
+
+def copied(old, new, scanned, sources):
+    """{locator's value: row serial} after a rebuild, which may have changed the values of a row without a key.
+
+    A copy is the row that it was made from, unless it has got the values of a row that has no unchanged copy:
+    sentence 7 takes it for that row.
+    """
+    if new.key and all(row[c] is not None for row in scanned.values() for c in new.key):
+        return relocated(old, new, scanned)
+    source = dict(zip(sorted(scanned), sources, strict=True))       # SQLite assigns hidden rowids in ascending order.
+    places = {place: row for place, row in source.items() if not changed_columns(old.rows[row], scanned[place])}
+    others = old._replace(rows={row: version for row, version in old.rows.items() if row not in places.values()})
+    places |= relocated(others, new, {place: version for place, version in scanned.items() if place not in places})
+    return {place: row for place, row in source.items() if row not in places.values()} | places
 
 
 def relocated(old, new, scanned):
