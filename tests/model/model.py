@@ -16,8 +16,8 @@ from content import listed, plain, quoted, strict
 
 # columns: {serial: name} of stored columns. key, uniques: tuples of column serials. references: {column serial: parent's name}.
 # rows: {serial: {column serial: value}}. locator: the expression that finds a row in SQLite, with {0} for the row's prefix.
-# nocase: the key ignores case.
-Table = namedtuple("Table", "name kind columns defaults key uniques references locator nocase rows")
+# nocase: the key ignores case. parents: {column serial: parent's serial} at the drop, if the table was restored.
+Table = namedtuple("Table", "name kind columns defaults key uniques references locator nocase parents rows")
 # changes: those that led to this state. migrated: {table serial: how}, which is "created", "altered", "dropped",
 # "rebuilt", or "reshaped" for a rebuild that renamed a column. request: the serial of the request that led to this state.
 State = namedtuple("State", "tables changes migrated request")
@@ -240,7 +240,7 @@ class Model:
         nocase = any(column[4] == "NOCASE" for index in pragma("index_list", name) if index[3] == "pk"
                      for column in pragma("index_xinfo", index[1]))
         columns, key = {s: column for column, s in serial.items()}, tuple(serial[c] for c in key)
-        return Table(name, kind, columns, defaults, key, uniques, references, locator, nocase, {})
+        return Table(name, kind, columns, defaults, key, uniques, references, locator, nocase, old.parents if old else {}, {})
 
     # Undo and branch apply
 
@@ -277,8 +277,11 @@ class Model:
         scanned = self.scan(table)
         return self.with_rows(serial, table, relocated(table._replace(rows=rows), table, scanned), scanned)
 
-    def revive(self, serial, table, schema):
-        """Brings a dropped table back, empty, with the identity that it had."""
+    def revive(self, serial, tables, schema):
+        """Brings a dropped table back, empty, with the identity that it had. tables: those before the drop."""
+        table, known = tables[serial], {table.name: other for other, table in tables.items()}
+        parents = {column: known[name] for column, name in table.references.items() if name in known}
+        table = table._replace(parents=table.parents | parents)
         self.unwatch()
         for sql in schema:
             self.db.execute(sql)

@@ -101,11 +101,24 @@ class Outcome:
                 if key is not None and not (row.now and row.now[column] == key):
                     yield row, column, key
 
+    def usable(self, serial):
+        return serial if serial in self.tables and can_be_parent(self.tables[serial]) else None
+
+    def named_parent(self, row, column):
+        """The serial of the table in which SQLite looks for a column's parent key."""
+        return self.usable(named(self.tables, row.table.references[column]))
+
     def parent_tables(self, row, column):
-        """The serials of the table that a column referred to before the requests, and of the one it refers to now."""
+        """The serials of the table that a column referred to before the requests, and of the one it refers to now.
+
+        A restored table may refer to its parent by a former name. Unless another parent has that name, the renamed
+        table still decides whether the parent row exists. If it has got its name back, it was the parent all along.
+        """
         then = self.plan.start.get(row.table_serial, row.table).references.get(column)
-        now = named(self.tables, row.table.references[column])
-        return named(self.plan.start, then), now if now and can_be_parent(self.tables[now]) else None
+        old, new = named(self.plan.start, then), self.named_parent(row, column)
+        if not old and new in self.plan.start and new == row.table.parents.get(column):
+            old = new
+        return old, new or self.usable(old)
 
     def has_replaced_parent(self, row, column):
         old, new = self.parent_tables(row, column)
@@ -117,11 +130,11 @@ class Outcome:
         is_rebuilt = not self.plan.migrations(new, self.plan.since).isdisjoint(REBUILT)
         return self.has_replaced_parent(row, column) or (is_rebuilt and not self.holder(new, key))
 
-    def passes_unknown_parent(self):
-        """Whether a row would get a reference to such a parent back for a while, as its changes are reverted."""
-        return any(self.has_unknown_parent(row, column, version[column])
-                   for row, option in self.moved.items() for version in option.versions if version
-                   for column in row.table.references if version[column] not in (None, row.now and row.now[column]))
+    def passing_unknown_parent(self):
+        """Rows that would get a reference to such a parent back for a while, as their changes are reverted."""
+        return [row for row, option in self.moved.items() for version in option.versions if version
+                for column in row.table.references if version[column] not in (None, row.now and row.now[column])
+                and self.has_unknown_parent(row, column, version[column])]
 
     def under_another_parent(self):
         """The first half of sentence 8. References to a dropped table are restored, unless another has its name."""
@@ -139,7 +152,7 @@ class Outcome:
 
     def orphans(self):
         return [row for row, column, key in self.restored_references()
-                if not self.holder(self.parent_tables(row, column)[1], key)]
+                if not self.holder(self.named_parent(row, column), key)]
 
     def adopting_children(self):
         """A rare case: rows that would get back a key that another row has had, and that children came to refer to."""

@@ -1,11 +1,12 @@
 """What the rule prescribes for one undo or one branch apply."""
 
 from collections import defaultdict
+from functools import cached_property
 
 from changes import Change, in_effect
 from oracle.constraints import Outcome, can_be_parent, key_of, named
-from oracle.rebuilds import got_former_name, names_in
-from oracle.rows import Row
+from oracle.rebuilds import REBUILT, got_former_name, names_in
+from oracle.rows import Row, is_alike
 
 COPIED = {"rebuilt", "reshaped", "dropped"}     # Migrations after which the rows of a table are copies.
 
@@ -26,8 +27,7 @@ class Plan:
         rows = (Row(self.table(table), self.by_row[row], self.chosen, self.old_columns(table), table in self.present)
                 for table, row in dict.fromkeys((change.table, change.row) for change in chosen))
         self.rows = [row for row in rows if row.wanted]
-        self.leaves_orphans = False     # With enforced foreign keys, the manual lets rq refuse such an undo.
-        self.prescribed = self.prescribe()
+        self.prescribed, self.leaves_orphans = self.prescribe()
 
     def table(self, serial):
         """As it is now, or was last."""
@@ -39,21 +39,25 @@ class Plan:
     def names_of(self, serial):
         return names_in(self.states, serial)
 
-    def prescribe(self):
-        """Reverts all unprotected values, and then takes rows out until sentences 8 and 9 hold."""
-        choice = {row: row.complete for row in self.rows}
+    def prescribe(self, skipped=()):
+        """Reverts all unprotected values, except in `skipped`, and then takes rows out until sentences 8 and 9 hold.
+
+        Returns the choice, and whether it had to avoid orphans, for which rq may refuse if foreign keys are enforced.
+        """
+        choice = {row: row.untouched if row in skipped else row.complete for row in self.rows}
+        leaves_orphans = False
         while True:
             outcome = Outcome(self, choice)
             blocked = outcome.collisions() + outcome.blocked_on_the_way() + outcome.under_another_parent()
             if self.enforced and not blocked:
                 blocked = outcome.orphans()     # These had no parent before the requests either, or lost its table.
-                self.leaves_orphans |= bool(blocked) or outcome.refers_to_dropped_table()
+                leaves_orphans |= bool(blocked) or outcome.refers_to_dropped_table()
             if self.enforced and not blocked:
                 blocked = outcome.leaving_orphans()
-                self.leaves_orphans |= bool(blocked)
+                leaves_orphans |= bool(blocked)
             blocked = blocked or outcome.taken_from_children() + outcome.adopting_children()
             if not blocked:
-                return choice
+                return choice, leaves_orphans
             choice.update((row, row.untouched) for row in blocked)
 
     def is_complete(self):
@@ -69,6 +73,8 @@ class Plan:
             return True
         if "created" in self.migrations(serial, self.path) and got_former_name(self.states, serial):
             return True
+        if serial in self.path[-1].tables and "dropped" in self.migrations(serial, self.path):
+            return True         # rqctl re-created it, but not after the requests.
         table = self.present[serial]
         if table.kind == "rtree":
             return serial not in self.start or any(change.table == serial for change in changes_of(self.since))
@@ -82,11 +88,46 @@ class Plan:
         return bool(is_reshaped or replaces_another or "reshaped" in self.migrations(serial)
                     or "rebuilt" in self.migrations(serial, self.path))
 
-    def is_revertible(self, row):
-        """Whether the rule changes the row, and the manual names no reason to skip it."""
-        changed_by_rebuild = any(change.by_migration and change.column for change in row.changes)
-        return (self.prescribed[row].versions[-1] != row.now and not changed_by_rebuild
-                and not self.may_skip_table(row.table_serial))
+    def is_ambiguous(self, row):
+        """Whether the manual lets rq skip a row without a key, because another row has had the same values."""
+        if row.is_keyed or not row.now:
+            return False
+        serial, columns = row.table_serial, row.old_columns
+        later = {change for change in changes_of(self.since) if change.table == serial and change.row != row.serial}
+        if row.was_inserted and any(c.row < row.serial and not c.after and is_alike(c.before, row.now) for c in later):
+            return True         # An equal, older row was deleted.
+        for at, state in enumerate(self.since[1:], 1):
+            if state.migrated.get(serial) in REBUILT:
+                written = [change.after for change in changes_of(self.since[at:]) if change in later]
+                twins = [version for other, version in state.tables[serial].rows.items() if other != row.serial
+                         and not is_alike(version, row.now) and columns and is_alike(version, row.now, columns)]
+                if twins or any(is_alike(version, row.now) for version in written):
+                    return True
+        return False
+
+    @cached_property
+    def skippable(self):
+        """What the manual lets rq skip although the rule reverts it, as sets of rows: whole tables, and single rows."""
+        tables = {serial for serial in self.written if self.may_skip_table(serial)}
+        passing = Outcome(self, self.prescribed).passing_unknown_parent()
+        single = [{row} for row in self.rows if row.free and row.table_serial not in tables
+                  and (row.was_changed_by_rebuild() or row.was_recorded_under_another_key()
+                       or row.was_changed_without_key() or self.is_ambiguous(row) or row in passing)]
+        return [{row for row in self.rows if row.table_serial == serial} for serial in tables] + single
+
+    def held_back_by(self, skipped):
+        """These rows, and those that sentences 8 and 9 keep from being reverted if these are skipped."""
+        choice = self.prescribe(skipped)[0] if skipped else self.prescribed
+        return {*skipped, *(row for row in self.rows if self.prescribed[row].reverted and not choice[row].reverted)}
+
+    def revertible(self):
+        """The rows that the rule changes, and for which the manual names no reason to skip them."""
+        excused = self.held_back_by(set().union(*self.skippable))
+        return [row for row in self.rows if self.prescribed[row].versions[-1] != row.now and row not in excused]
+
+    def skipping_leaves_orphans(self):
+        """Whether a skip that the manual allows keeps a child whose parent the undo deletes or gives another key."""
+        return self.enforced and any(self.prescribe(rows)[1] for rows in [set().union(*self.skippable), *self.skippable])
 
     def is_certain(self, serial):
         """Sentences 7 and 9: only a migration makes the identity of a table's rows uncertain."""
@@ -115,7 +156,7 @@ class Plan:
         origins = {change.origin for change in self.chosen}
         return (self.is_complete() and not self.may_be_uncertain() and all(c.origin in origins for c in later)
                 and not any(state.migrated for state in self.path[1:])
-                and not Outcome(self, self.prescribed).passes_unknown_parent())
+                and not Outcome(self, self.prescribed).passing_unknown_parent())
 
     def has_violation_in_the_way(self):
         """Whether a row that already violates a foreign key is changed by the undo, or is in a WITHOUT ROWID table."""

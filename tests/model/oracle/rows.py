@@ -15,6 +15,11 @@ def has_key(table, version):
     return bool(table.key) and all(version.get(column) is not None for column in table.key)
 
 
+def is_alike(version, other, columns=None):
+    """Whether two versions have equal values in the columns that both have, or in those of `columns`."""
+    return bool(version) and all(version[c] == other[c] for c in columns or other if c in version and c in other)
+
+
 class Row:
     """A row that the chosen requests changed."""
 
@@ -93,6 +98,14 @@ class Row:
         newest = {change.origin: change for change in of_key if change in self.chosen}
         undone = {newest[change.origin] for change in of_key if change not in self.chosen and change.origin in newest}
         return any(change is not key_change for key_change in undone for change in self.pending)
+
+    def was_changed_by_rebuild(self):
+        return any(change.by_migration and change.column for change in self.changes)
+
+    def was_changed_without_key(self):
+        """A rare case: the requests changed the row while its key was NULL, and another column was changed since."""
+        return any(other.column in self.old_columns for change in self.pending
+                   if change.before and not has_key(self.table, change.before) for other in self.later_changes(change))
 
     def invisible(self):
         """The values that look the same whether reverted or not, as when the requests changed them and back."""

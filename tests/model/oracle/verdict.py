@@ -79,7 +79,8 @@ def require_warnings(what, plan, choice, entries):
 def require_cause(what, plan, entries):
     def is_excused(entry):
         listing = Listing(plan, [entry])
-        return entry[1] is not None and any(listing.has(r) for r in plan.rows if r.was_recorded_under_another_key())
+        return entry[1] is not None and any(map(listing.has, excused))
+    excused = plan.held_back_by([row for row in plan.rows if row.was_recorded_under_another_key()])
     if not all(map(is_excused, without_warnings(plan, entries))) and plan.is_undisturbed():
         raise Fault("%s: lists a row although nothing has disturbed it" % what, str(entries))
 
@@ -109,7 +110,7 @@ def count_rows(plan, choice):
     def is_skipped(row):
         return row.staying(choice[row]) and not set(plan.prescribed[row].reverted) <= set(choice[row].reverted)
     return Counter((KEYED if row.table.key else KEYLESS, "skipped" if is_skipped(row) else "reverted")
-                   for row in plan.rows if plan.is_revertible(row))
+                   for row in plan.revertible())
 
 
 def lost_values(plan, changes):
@@ -162,5 +163,5 @@ def may_conflict(plan):
     return (not plan.is_complete() or plan.may_be_uncertain()
             or any(was_written_without_key(row) or row.was_recorded_under_another_key() for row in plan.rows)
             or any(plan.successors(serial, plan.names_of(serial)) for serial in plan.written)
-            or Outcome(plan, plan.prescribed).passes_unknown_parent()
+            or bool(Outcome(plan, plan.prescribed).passing_unknown_parent())
             or bool(lost_values(plan, plan.chosen)) or any(had_lost_parent(plan, row) for row in plan.rows))

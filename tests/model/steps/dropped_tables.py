@@ -59,7 +59,8 @@ def undo_drop(trial, step):
     old = content.opened(trial.history[trial.history.index(entry) - 1].image)
     for serial, table in losses(entry).items():
         if serial not in trial.model.tables and table.name in actual.tables.keys() - trial.expected().tables.keys():
-            trial.model.revive(serial, table, generate_sql.schema_of(old, table.name, ["table", "index", "trigger"]))
+            schema = generate_sql.schema_of(old, table.name, ["table", "index", "trigger"])
+            trial.model.revive(serial, trial.model.timeline[entry.begin].tables, schema)
             restored.add(serial)
         elif not re.search("as.of", said) or '{"results"' in said:
             raise Fault("undo-drop: the data neither comes back nor is its place named",
@@ -71,8 +72,10 @@ def undo_drop(trial, step):
     else:
         plan = plan_undo(trial.model, entry.begin, entry.end, restored=restored)
         choice = verdict.judge_undo("undo-drop", plan, actual, rows_listed_by_rqctl(output))
-        for row in plan.rows:
-            if row.table_serial in restored and plan.prescribed[row].reverted and not choice[row].reverted:
+        skipped = {row for rows in plan.skippable for row in rows
+                   if row.table_serial not in restored and not choice[row].reverted}
+        for row, due in plan.prescribe(skipped)[0].items():
+            if row.table_serial in restored and due.reverted and not choice[row].reverted:
                 raise Fault("undo-drop: a row doesn't come back", "%s; %s" % (row, said))
     adopt(trial, step, choice, actual)
     trial.history[-1] = trial.history[-1]._replace(kind="opaque")

@@ -25,7 +25,7 @@ def may_lack_changes(trial, node, index):
 def reason_to_refuse(trial, node, plan, first):
     if may_lack_changes(trial, node, first.first):
         return "not kept"
-    if plan.may_fail_on_foreign_keys():
+    if plan.may_fail_on_foreign_keys() or plan.skipping_leaves_orphans():
         return "foreign key"
     return None if plan.chosen else "no rows"
 
