@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/cleanup.h"
 #include "core/sql_start.h"
 #include "core/sql_text.h"
 
@@ -115,6 +116,25 @@ rq_err sql_ddl_read(rq_bytes sql, sql_ddl *ret_ddl) {
                 return RQ_OK;
         ret_ddl->table = read_table(&p);
         ret_ddl->kind = creates ? DDL_CREATE_TABLE : drops ? DDL_DROP_TABLE : read_alteration(&p, ret_ddl);
+        ret_ddl->columns_at = creates && accept(&p, "(") ? p.at : 0;
+        return p.out_of_memory ? RQ_ENOMEM : RQ_OK;
+}
+
+/* The constraints of a table follow its columns, and begin with a reserved word. */
+rq_err sql_ddl_next_column(rq_bytes sql, sql_ddl *ddl) {
+        parser p = { .sql = sql, .at = RQ_TAKE(ddl->columns_at, 0) };
+        if (p.at == 0 || accept(&p, "CONSTRAINT") || accept(&p, "PRIMARY") || accept(&p, "UNIQUE") ||
+            accept(&p, "CHECK") || accept(&p, "FOREIGN"))
+                return RQ_ENOENT;
+        free(RQ_TAKE(ddl->column, read_name(&p)));
+        for (int depth = 0; depth >= 0 && ddl->columns_at == 0;) {
+                if (accept(&p, "("))
+                        depth++;
+                else if (accept(&p, ","))
+                        ddl->columns_at = depth == 0 ? p.at : 0;
+                else if (accept(&p, ")") || sql_text_next_token(sql, &p.at).kind == SQL_TOKEN_END)
+                        depth--;
+        }
         return p.out_of_memory ? RQ_ENOMEM : RQ_OK;
 }
 

@@ -23,11 +23,15 @@ typedef struct sql_ddl {
         sql_ddl_kind kind;
         char *table, *column, *new_name;
         uint64_t as_of; /* of a CREATE with SQL_DDL_AS_OF; else 0 */
+        size_t columns_at; /* in the SQL, for sql_ddl_next_column(); 0: it is no CREATE TABLE with a list of columns */
 } sql_ddl;
 
 /* Errors: RQ_ENOMEM. Call sql_ddl_done() after a failure, too. */
 rq_err sql_ddl_read(rq_bytes sql, sql_ddl *ret_ddl);
 void sql_ddl_done(sql_ddl *ddl);
+
+/* Puts the name of the next column of a CREATE TABLE into ddl->column. Errors: RQ_ENOENT after the last, RQ_ENOMEM. */
+rq_err sql_ddl_next_column(rq_bytes sql, sql_ddl *ddl);
 
 /* The table or view that a CREATE, ALTER or DROP concerns; for CREATE INDEX and CREATE TRIGGER, the one after ON.
  * *ret_name is the caller's. NULL: the statement doesn't name it, or is CREATE TABLE ... AS. Errors: RQ_ENOMEM. */

@@ -365,14 +365,25 @@ static void leave_step(decision *d) {
                 leave_column(d, i);
 }
 
-/* A load has restored the row unchecked. It is there exactly if its parents are; an undo may have deleted it. */
+/* Whether each parent that the row lacks was still there when the row came back. */
+static bool has_parent_changed_since(const decision *d, const crossing *insert) {
+        for (link_end end = {0}; link_end_next(&d->planning->now, &insert->change, &end);)
+                if (end.of_child && is_blocked(d, &end) && get(d, LAST_PASSED, end.to) <= insert->index &&
+                    subject_of(d->planning, end.link->parent)->named_at <= insert->index)
+                        return false;
+        return true;
+}
+
+/* A load has restored the row unchecked. It is there exactly if its parents are; an undo may have deleted it. What
+ * happens to the parents of a row that is back is no longer the undo's concern. */
 static void check_restored_row(decision *d, const crossing *insert) {
         const catalog_table *t = insert->change.layout->table;
         crossing change = { .change = { insert->change.layout, insert->change.to, insert->change.to },
                             .name = insert->name, .age = insert->age, .is_by_plan = true };
         d->row = effects_trace(d->effects, &change, &(bool) {0}); /* it is the row that older steps expect */
         begin_step(d);
-        const bool is_removed = is_crossed(d, t->column_count), is_orphan = leave_blocked_links(d) != 0;
+        const bool is_removed = is_crossed(d, t->column_count),
+                   is_orphan = (is_removed || !has_parent_changed_since(d, insert)) && leave_blocked_links(d) != 0;
         look_for_parents(d);
         change.change = is_orphan ? row_change_inverse(&insert->change) : insert->change;
         (void) step_describe(&d->step, d->planned = &change);

@@ -163,13 +163,15 @@ static void count_child(effects *e, const crossing *added, uint64_t key, uint64_
                 effects_contest(e, key);
 }
 
-static void pass_parent_key(effects *e, uint64_t key, uint64_t row) {
+static void pass_parent_key(effects *e, const crossing *added, uint64_t key, uint64_t row) {
         if (!effects_is_link_watched(e, key, true) && !effects_is_link_watched(e, key, false))
                 return;
         toggle(e, OF_PARENT, key, 0, row);
-        if (e->current == &e->lasting)
+        if (e->current == &e->lasting) {
                 effects_set(e, LATER_HOLDER, key, 0,
                             (effects_get(e, LATER_HOLDER, key, 0) ?: row) == row ? row : SEVERAL_ROWS);
+                effects_set(e, LAST_PASSED, key, 0, added->index);
+        }
         effects_contest(e, key);
 }
 
@@ -182,8 +184,8 @@ void effects_add_links(effects *e, const crossing *added, uint64_t row, const bo
                         count_child(e, added, end.from, row, -1);
                         count_child(e, added, end.to, row, 1);
                 } else {
-                        pass_parent_key(e, end.from, row);
-                        pass_parent_key(e, end.to, row);
+                        pass_parent_key(e, added, end.from, row);
+                        pass_parent_key(e, added, end.to, row);
                 }
         }
 }

@@ -12,7 +12,13 @@
 #include "undo/lineage_private.h"
 
 /* A name that is no longer valid. column: NULL for the table's own name. */
-typedef struct old_name { struct old_name *next; const char *table, *column; uint64_t statement; } old_name;
+typedef struct old_name {
+        struct old_name *next;
+        const track *track;
+        const char *table, *column;
+        uint64_t statement;
+        bool is_in_use; /* by a restored table */
+} old_name;
 
 static bool is_named(const char *a, const char *b) { return a != NULL && sqlite3_stricmp(a, b) == 0; }
 
@@ -102,6 +108,15 @@ void track_end_columns(track *t) {
         t->is_described = true;
 }
 
+/* Otherwise, a rebuild that copies no rows would change the columns unnoticed. */
+static void define_columns(lineage *l, track *t, rq_bytes sql, sql_ddl *ddl) {
+        rq_err r;
+        while ((r = sql_ddl_next_column(sql, ddl)) == RQ_OK)
+                (void) track_name_column(l, t, ddl->column);
+        t->is_described |= t->columns != NULL;
+        note(l, r != RQ_ENOENT ? r : RQ_OK);
+}
+
 static void alter_column(lineage *l, track *t, const sql_ddl *ddl, event now) {
         column *c = ddl->kind != DDL_ADD_COLUMN ? track_name_column(l, t, ddl->column) : NULL;
         /* A name that the statement introduces was free, so a rebuild has removed any column that had it. */
@@ -181,7 +196,9 @@ static void resume(lineage *l, track *t, event now) {
                 new->is_copy = true;
                 new->rebuilt = now;
         }
-        t->restored = now;
+        absence *a = allocate(l, sizeof *a);
+        if (a != NULL)
+                *a = (absence) { RQ_TAKE(t->absences, a), t->dropped, now };
         t->rebuilds++;
         set_exists(l, t, true);
 }
@@ -211,12 +228,12 @@ static bool restore(lineage *l, const sql_ddl *ddl, event now) {
         return (l->restoring = old) != NULL;
 }
 
-static void remember_old_name(lineage *l, const sql_ddl *ddl, event now) {
+static void remember_old_name(lineage *l, const track *t, const sql_ddl *ddl, event now) {
         old_name *name = allocate(l, sizeof *name);
         if (name == NULL)
                 return;
-        *name = (old_name) { l->old_names, copy_name(l, rq_bytes_text(ddl->table)),
-                             ddl->column != NULL ? copy_name(l, rq_bytes_text(ddl->column)) : NULL, now.statement };
+        *name = (old_name) { .next = l->old_names, .track = t, .table = t->name, .statement = now.statement,
+                             .column = ddl->column != NULL ? copy_name(l, rq_bytes_text(ddl->column)) : NULL };
         l->old_names = name;
 }
 
@@ -226,20 +243,41 @@ static bool mentions(lineage *l, rq_bytes sql, const char *name) {
         return found;
 }
 
+/* Whether the name meant another table at the time of that statement. */
+static bool was_given_up_before(const old_name *name, uint64_t statement) {
+        for (const old_name *n = name->next; n != NULL && n->statement > statement; n = n->next)
+                if (n->column == NULL && is_named(n->table, name->table))
+                        return true;
+        return false;
+}
+
 /* SQLite adapts foreign keys and triggers to a rename, but not those of a table that is dropped at the time. */
 static void check_restored_statement(lineage *l, rq_bytes sql) {
-        for (const old_name *n = l->old_names; n != NULL; n = n->next)
-                if (n->statement > l->restoring->dropped.statement && !is_named(n->table, l->restoring->name) &&
-                    (n->column != NULL ? mentions(l, sql, n->column) : track_find(l, n->table) == NULL) &&
-                    mentions(l, sql, n->table))
-                        track_set_problem(l->restoring, "it is restored, but its foreign keys or triggers use the name "
-                                                        "%.60s, which was changed since: correct them",
-                                          n->column != NULL ? n->column : n->table);
+        track *t = l->restoring;
+        for (old_name *n = l->old_names; n != NULL && n->statement > t->dropped.statement; n = n->next) {
+                if (is_named(n->table, t->name) || !mentions(l, sql, n->table) ||
+                    (n->column != NULL ? !mentions(l, sql, n->column) : track_find(l, n->table) == n->track) ||
+                    was_given_up_before(n, t->dropped.statement))
+                        continue;
+                n->is_in_use = n->column == NULL;
+                if (t->dropped.in_patch)
+                        track_set_problem(t, "it is restored, but its foreign keys or triggers use the name %.60s, "
+                                             "which was changed since: correct them", n->column ?: n->table);
+        }
+}
+
+/* So another table that has such a name replaces the parent. */
+static void check_old_names(const lineage *l) {
+        for (const old_name *n = l->old_names; n != NULL; n = n->next) {
+                track *t = n->is_in_use ? track_find(l, n->table) : NULL;
+                if (t != NULL && t != n->track)
+                        t->has_predecessor = true;
+        }
 }
 
 static bool is_from_before(const track *t) { return t->created.index == 0 || t->has_predecessor; }
 
-static void create_table(lineage *l, const sql_ddl *ddl, event now) {
+static void create_table(lineage *l, rq_bytes sql, sql_ddl *ddl, event now) {
         const char *name = ddl->table;
         if (restore(l, ddl, now))
                 return;
@@ -247,7 +285,9 @@ static void create_table(lineage *l, const sql_ddl *ddl, event now) {
         track *t = expect_track(l, name);
         if (t == NULL)
                 return;
+        define_columns(l, t, sql, ddl);
         t->created = now;
+        t->named_at = now.index;
         t->has_predecessor = old != NULL && is_from_before(old);
         t->is_replacement = now.in_patch && t->has_predecessor;
 }
@@ -269,6 +309,7 @@ static void rebuild(lineage *l, track *original, track *copy, event now) {
         if (!original->rebuilt.in_patch)
                 original->rebuilt = original->dropped;
         original->dropped = (event) {0};
+        original->named_at = now.index;
         original->is_converted = true;
         original->rebuilds++;
         set_exists(l, original, true);
@@ -287,7 +328,6 @@ static void drop_table(lineage *l, track *t, event now) {
         track *successor = t->former_name != NULL ? track_find(l, t->former_name) : NULL;
         set_exists(l, t, false);
         t->dropped = now;
-        t->restored = (event) {0};
         /* A table that is rotated, not rebuilt, has a successor that many requests write to. */
         if (successor != NULL && successor != t && successor->created.index != 0 &&
             (t->renamed.index == now.index || (successor->previous_write == 0 && !has_newer_table(l, t, successor))))
@@ -314,6 +354,7 @@ static void rename_table(lineage *l, track *t, const char *name, event now) {
         set_exists(l, t, false);
         t->former_name = RQ_TAKE(t->name, new_name);
         t->renamed = now;
+        t->named_at = now.index;
         set_exists(l, t, true);
         if (old != NULL && !old->exists && t->created.index != 0 && t->created.statement < old->dropped.statement)
                 rebuild(l, old, t, now);
@@ -340,6 +381,22 @@ static void follow_owner(lineage *l, const sql_ddl *ddl, event now) {
         }
 }
 
+static void alter_or_drop(lineage *l, const sql_ddl *ddl, event now) {
+        if (ddl->kind == DDL_DROP_TABLE || ddl->kind == DDL_RENAME_TABLE)
+                follow_owner(l, ddl, now);
+        track *t = expect_track(l, ddl->table);
+        if (t == NULL)
+                return;
+        if (ddl->kind == DDL_RENAME_TABLE || ddl->kind == DDL_RENAME_COLUMN)
+                remember_old_name(l, t, ddl, now);
+        if (ddl->kind == DDL_DROP_TABLE)
+                drop_table(l, t, now);
+        else if (ddl->kind == DDL_RENAME_TABLE)
+                rename_table(l, t, ddl->new_name, now);
+        else
+                alter_column(l, t, ddl, now);
+}
+
 /* --- the first pass ----------------------------------------------------------------------------- */
 
 rq_err lineage_add_statement(lineage *l, const change_item *item, bool in_patch) {
@@ -347,23 +404,13 @@ rq_err lineage_add_statement(lineage *l, const change_item *item, bool in_patch)
         const event now = { item->index, in_patch, ++l->statements };
         note(l, sql_ddl_read(item->text, &ddl));
         if (l->error >= 0 && ddl.kind == DDL_CREATE_TABLE)
-                create_table(l, &ddl, now);
-        if (l->error >= 0 && l->restoring != NULL && l->restoring->restored.index == now.index &&
-            l->restoring->dropped.in_patch)
+                create_table(l, item->text, &ddl, now);
+        else if (l->error >= 0 && ddl.kind != DDL_OTHER)
+                alter_or_drop(l, &ddl, now);
+        if (l->error >= 0 && l->restoring != NULL && l->restoring->absences->restored.index == now.index)
                 check_restored_statement(l, item->text);
-        if (l->error < 0 || ddl.kind == DDL_OTHER || ddl.kind == DDL_CREATE_TABLE)
-                return l->error;
-        if (ddl.kind == DDL_RENAME_TABLE || ddl.kind == DDL_RENAME_COLUMN)
-                remember_old_name(l, &ddl, now);
-        if (ddl.kind == DDL_DROP_TABLE || ddl.kind == DDL_RENAME_TABLE)
-                follow_owner(l, &ddl, now);
-        track *t = expect_track(l, ddl.table);
-        if (t != NULL && ddl.kind == DDL_DROP_TABLE)
-                drop_table(l, t, now);
-        else if (t != NULL && ddl.kind == DDL_RENAME_TABLE)
-                rename_table(l, t, ddl.new_name, now);
-        else if (t != NULL)
-                alter_column(l, t, &ddl, now);
+        if (l->restoring != NULL)
+                check_old_names(l);
         return l->error;
 }
 
@@ -426,9 +473,10 @@ static uint64_t hash_change(const lineage_version *v, rq_bytes piece, const chan
 bool lineage_add_row(lineage_version *v, rq_bytes piece, const change_item *item, uint64_t name, bool in_patch) {
         const uint64_t index = item->index;
         v->track->has_patch_values |= in_patch && item->kind != CHANGE_DELETE;
+        v->track->has_patch_writes |= in_patch && (item->origin.last == 0 || item->origin.branch != 0);
         v->has_patch_rows |= in_patch;
         v->track->net_change ^= in_patch ? hash_change(v, piece, item, name) : 0;
         if (index != v->track->last_write)
                 v->track->previous_write = RQ_TAKE(v->track->last_write, index);
-        return in_patch || index == v->track->restored.index;
+        return in_patch || (v->track->absences != NULL && index == v->track->absences->restored.index);
 }

@@ -37,6 +37,7 @@ rq_err lineage_find(lineage *l, uint64_t statements, rq_bytes piece, const chang
 
 typedef enum lineage_role {
         LINEAGE_IGNORE,   /* the table is gone, or the change only copies a row */
+        LINEAGE_IDLE,     /* an undo has crossed it twice, like all others of its shadow table */
         LINEAGE_PATCH,    /* undo or apply it */
         LINEAGE_KEEP,     /* it stays in effect */
         LINEAGE_RESTORED, /* it inserts a row into a table that the patch dropped */
@@ -67,6 +68,7 @@ typedef struct lineage_result {
         const char *name;
         const catalog_table *table; /* NULL: it no longer exists */
         const char *problem;        /* why the patch can't give it its complete former content, or NULL */
+        uint64_t named_at;          /* the last entry that has created, rebuilt or renamed it, or 0 */
         bool is_shadow;
         bool has_predecessor;       /* a table that existed before the patch had its name */
         bool is_restored;           /* after the patch dropped it */

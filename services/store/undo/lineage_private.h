@@ -21,6 +21,9 @@ typedef struct column {
 /* An entry, and whether it is in the patch. Index 0: it has not happened. */
 typedef struct event { uint64_t index; bool in_patch; uint64_t statement; } event;
 
+/* The time from a table's DROP until a load restored it. */
+typedef struct absence { const struct absence *earlier; event dropped, restored; } absence;
+
 typedef struct track {
         struct track *next;          /* a newer one */
         const char *name, *former_name; /* the latter before the last rename, or NULL */
@@ -37,10 +40,13 @@ typedef struct track {
         bool added_column;           /* by an ADD COLUMN */
         bool is_converted;           /* a migration may have changed the types of its values */
         bool has_patch_values;       /* inserts or updates */
+        bool has_patch_writes;       /* other than by undos */
         uint64_t net_change;         /* 0: each entry of the patch has left its rows as they were */
         uint32_t rebuilds, versions;
         uint64_t last_write, previous_write; /* the last two entries that changed its rows */
-        event created, dropped, renamed, rebuilt, narrowed, reloaded, restored;
+        uint64_t named_at;           /* the last entry that has created, rebuilt or renamed it */
+        event created, dropped, renamed, rebuilt, narrowed, reloaded;
+        const absence *absences;     /* the last one */
         const catalog_table *table;
         const struct track *heir;    /* a new table with a name under which the patch has changed this one */
         bool is_wanted;

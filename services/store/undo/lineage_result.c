@@ -6,8 +6,19 @@
 
 #define HOW_TO_GET_IT "rqctl dump FILE TABLE --as-of %" PRIu64 " saves it as it was"
 
+/* An undo may rebuild a full-text index although it changes no row. */
+static bool has_changed_rows(const track *t) {
+        static const char *const of_index[] = {
+                "_data", "_idx", "_docsize", "_config", "_segments", "_segdir", "_stat",
+        };
+        for (size_t i = 0; t->is_shadow && !t->has_patch_writes && i < sizeof of_index / sizeof of_index[0]; i++)
+                if (sqlite3_stricmp(strrchr(t->name, '_'), of_index[i]) == 0)
+                        return false;
+        return t->net_change != 0;
+}
+
 static void find_problem(const lineage *l, track *t) {
-        const bool is_older = !t->created.in_patch && !t->is_shadow, has_rows = t->net_change != 0;
+        const bool is_older = !t->created.in_patch && !t->is_shadow, has_rows = has_changed_rows(t);
         if (t->is_copy && has_rows && !t->rebuilt.in_patch)
                 track_set_problem(t, "these rows were copied for the rebuild that request %" PRIu64 " completed",
                                   t->rebuilt.index);
@@ -124,15 +135,18 @@ void lineage_resolve_version(lineage *l, lineage_version *v) {
 
 lineage_role lineage_role_of(const lineage_version *v, uint64_t index, bool in_patch) {
         const track *t = v->track;
+        if (v->layout.table == NULL || (in_patch && t->rebuilt.in_patch && index == t->rebuilt.index))
+                return LINEAGE_IGNORE;
         /* A restored table has the content from before the request that dropped it. With foreign keys, DROP TABLE
          * also deletes each row first. */
-        const bool is_of_drop = index == t->dropped.index && in_patch == t->dropped.in_patch,
-                   is_of_restore = index == t->restored.index && !in_patch;
-        if (v->layout.table != NULL && is_of_restore && t->dropped.in_patch && t->is_wanted)
-                return LINEAGE_RESTORED;
-        if (v->layout.table == NULL || is_of_drop || is_of_restore ||
-            (in_patch && t->rebuilt.in_patch && index == t->rebuilt.index))
-                return LINEAGE_IGNORE;
+        for (const absence *a = t->absences; a != NULL; a = a->earlier) {
+                if (index == a->restored.index && !in_patch)
+                        return a->dropped.in_patch && t->is_wanted ? LINEAGE_RESTORED : LINEAGE_IGNORE;
+                if (index == a->dropped.index && in_patch == a->dropped.in_patch)
+                        return LINEAGE_IGNORE;
+        }
+        if (in_patch && t->is_shadow && t->net_change == 0)
+                return LINEAGE_IDLE;
         return in_patch && t->is_wanted && !t->is_unfollowed && !t->is_replacement ? LINEAGE_PATCH : LINEAGE_KEEP;
 }
 
@@ -140,17 +154,25 @@ const row_layout *lineage_layout(const lineage_version *v) { return &v->layout; 
 
 uint32_t lineage_age(const lineage_version *v) { return v->track->rebuilds - v->rebuilds; }
 
+/* The absence that began in the patch, if the table is there now. Otherwise all zero. */
+static absence reverted_drop(const track *t) {
+        const absence *a = t->exists ? t->absences : NULL;
+        while (a != NULL && !a->dropped.in_patch)
+                a = a->earlier;
+        return a != NULL ? *a : (absence) {0};
+}
+
 uint64_t lineage_last_restore(const lineage *l) {
         uint64_t last = 0;
         EACH_TRACK(t, l)
-                if (t->dropped.in_patch && t->restored.index > last)
-                        last = t->restored.index;
+                if (reverted_drop(t).restored.index > last)
+                        last = reverted_drop(t).restored.index;
         return last;
 }
 
 bool lineage_is_reverted(const lineage *l, uint64_t statement) {
         EACH_TRACK(t, l)
-                if (t->dropped.statement == statement && t->restored.index != 0)
+                if (reverted_drop(t).dropped.statement == statement)
                         return true;
         return false;
 }
@@ -199,10 +221,10 @@ bool lineage_next(const lineage *l, lineage_result *result) {
         *result = (lineage_result) {
                 .track = t, .name = had_other_name ? t->former_name : t->name,
                 .table = t->table, .is_shadow = t->is_shadow, .has_predecessor = t->has_predecessor,
-                .is_restored = t->restored.index != 0 && t->dropped.in_patch,
-                .only_deletes = !t->has_patch_values, .is_rebuilt = t->rebuilt.index != 0,
+                .is_restored = reverted_drop(t).restored.index != 0,
+                .only_deletes = !t->has_patch_values, .is_rebuilt = t->rebuilt.index != 0, .named_at = t->named_at,
                 .problem = t->is_wanted && t->problem[0] != '\0' ? t->problem : NULL,
-                .is_new = t->created.index != 0 || t->restored.index != 0 || t->rebuilt.index != 0,
+                .is_new = t->created.index != 0 || t->absences != NULL || t->rebuilt.index != 0,
         };
         return true;
 }

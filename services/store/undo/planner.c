@@ -236,7 +236,7 @@ static void take_row(planner *p, const row_item *row) {
         crossing later;
         if (p->pass == DRAFT_FORWARD && of_patch)
                 lineage_check_selection(row->version, item->index, &p->planning.outcome.omitted);
-        if (t == NULL)
+        if (t == NULL || role == LINEAGE_IDLE)
                 return;
         subject *s = subject_of(&p->planning, t->owner ?: t);
         s->is_partial |= of_patch && role != LINEAGE_PATCH;
@@ -341,6 +341,7 @@ static void end_survey(planner *p) {
                         *subject_of(all, t.table) = (subject) {
                                 .only_inserts = !is_branch(p) && t.only_deletes, .is_rebuilt = t.is_rebuilt,
                                 .is_new = t.is_new, .is_replaced = t.has_predecessor, .is_restored = t.is_restored,
+                                .named_at = t.named_at,
                         };
 }
 

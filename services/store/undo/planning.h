@@ -18,6 +18,7 @@ typedef struct subject {
         bool is_partial;       /* some of its changes in the range are not in the patch */
         bool is_written_later;
         bool is_exact;         /* a virtual table whose shadow tables are patched completely */
+        uint64_t named_at;     /* the entry since which it has its name, or 0 */
         uint64_t columns;      /* the column_bit() of those whose later changes matter one by one */
         uint64_t ages;         /* a bit for each age of its steps */
         struct {

@@ -42,7 +42,31 @@ static void test_statements(void **state) {
         }
 }
 
+static void test_columns(void **state) {
+        static const struct { const char *sql, *columns[4]; } cases[] = {
+                { "CREATE TABLE t(a)", { "a" } },
+                { "CREATE TABLE t ( /* x, */ \"check\" DECIMAL(9, 2) DEFAULT ',)', [b,(] CHECK(f(a, (1))), -- y,\n"
+                  "'c' AS (1), PRIMARY KEY(a, b), UNIQUE(c)) STRICT, WITHOUT ROWID", { "check", "b,(", "c" } },
+                { "CREATE TABLE t(key,b,constraint k unique(b))", { "key", "b" } },
+                { "CREATE TABLE t(a, b, FOREIGN KEY(a) REFERENCES p)", { "a", "b" } },
+                { "CREATE TABLE t AS SELECT (1), 2", { NULL } },
+                { "CREATE VIRTUAL TABLE t USING fts5(a, b)", { NULL } },
+        };
+        (void) state;
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+                const rq_bytes sql = rq_bytes_text(cases[i].sql);
+                sql_ddl ddl;
+                assert_int_equal(sql_ddl_read(sql, &ddl), RQ_OK);
+                for (const char *const *name = cases[i].columns; *name != NULL; name++) {
+                        assert_int_equal(sql_ddl_next_column(sql, &ddl), RQ_OK);
+                        assert_name(ddl.column, *name);
+                }
+                assert_int_equal(sql_ddl_next_column(sql, &ddl), RQ_ENOENT);
+                sql_ddl_done(&ddl);
+        }
+}
+
 int main(void) {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_statements) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_statements), cmocka_unit_test(test_columns) };
         return cmocka_run_group_tests_name("sql ddl", tests, NULL, NULL);
 }
