@@ -12,6 +12,7 @@
 #define CONVERTED_TEXT "a migration has changed the row with this key: it may be another row"
 #define AMBIGUOUS_TEXT "several rows have these values, and differ only in columns that were added since"
 
+#define THIS_ENTRY UINT64_MAX /* the index of the undo that is being planned */
 enum { PARENT_IS_THERE = 1, PARENT_IS_MISSING };
 
 typedef struct refusal { uint64_t row, name, column; } refusal;
@@ -365,25 +366,30 @@ static void leave_step(decision *d) {
                 leave_column(d, i);
 }
 
-/* Whether each parent that the row lacks was still there when the row came back. */
-static bool has_parent_changed_since(const decision *d, const crossing *insert) {
-        for (link_end end = {0}; link_end_next(&d->planning->now, &insert->change, &end);)
-                if (end.of_child && is_blocked(d, &end) && get(d, LAST_PASSED, end.to) <= insert->index &&
-                    subject_of(d->planning, end.link->parent)->named_at <= insert->index)
-                        return false;
-        return true;
+/* Whether a restored row lost a parent while its table was dropped, or loses a restored one now. */
+static bool has_lost_parent(const decision *d, const crossing *insert) {
+        const uint64_t dropped = subject_of(d->planning, table_of(d))->dropped_at;
+        for (link_end end = {0}; link_end_next(&d->planning->now, &insert->change, &end);) {
+                const uint64_t passed = get(d, LAST_PASSED, end.to),
+                               named = subject_of(d->planning, end.link->parent)->named_at,
+                               last = passed > named ? passed : named;
+                if (end.of_child && is_blocked(d, &end) &&
+                    (last == THIS_ENTRY || (dropped <= last && last <= insert->index)))
+                        return true;
+        }
+        return false;
 }
 
-/* A load has restored the row unchecked. It is there exactly if its parents are; an undo may have deleted it. What
- * happens to the parents of a row that is back is no longer the undo's concern. */
+/* A load has restored the row unchecked, so it is removed if it lacks a parent. If an undo has removed it, it comes
+ * back with its parents. */
 static void check_restored_row(decision *d, const crossing *insert) {
         const catalog_table *t = insert->change.layout->table;
         crossing change = { .change = { insert->change.layout, insert->change.to, insert->change.to },
-                            .name = insert->name, .age = insert->age, .is_by_plan = true };
+                            .name = insert->name, .index = THIS_ENTRY, .age = insert->age, .is_by_plan = true };
         d->row = effects_trace(d->effects, &change, &(bool) {0}); /* it is the row that older steps expect */
         begin_step(d);
         const bool is_removed = is_crossed(d, t->column_count),
-                   is_orphan = (is_removed || !has_parent_changed_since(d, insert)) && leave_blocked_links(d) != 0;
+                   is_orphan = (is_removed || has_lost_parent(d, insert)) && leave_blocked_links(d) != 0;
         look_for_parents(d);
         change.change = is_orphan ? row_change_inverse(&insert->change) : insert->change;
         (void) step_describe(&d->step, d->planned = &change);
@@ -469,7 +475,7 @@ void decision_take(decision *d, const crossing *planned) {
                 note_skipped(d, refused);
         update_list(d);
         const crossing unmade = { .change = row_change_inverse(&planned->change), .name = planned->name,
-                                  .age = planned->age, .is_by_plan = true };
+                                  .index = planned->index, .age = planned->age, .is_by_plan = true };
         if (any(d, d->kept) && (d->continues || is_in_doubt(d)))
                 effects_add(d->effects, &unmade, d->row, d->kept);
         else if (any(d, d->kept)) /* no further step looks at its row */

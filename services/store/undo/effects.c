@@ -36,7 +36,11 @@ uint64_t effects_get(const effects *e, effect kind, uint64_t key, uint64_t part)
         return stored != NULL ? (uintptr_t) stored ^ STORED_ZERO : 0;
 }
 
-static void put(effects *e, rq_table *table, uint64_t key, uint64_t value) {
+static void put(effects *e, rq_table *table, effect kind, uint64_t key, uint64_t part, uint64_t value) {
+        e->kinds |= (uint64_t) (value != 0) << kind;
+        if ((e->kinds >> kind & 1) == 0)
+                return;
+        key = key_of(kind, key, part);
         if (value == 0 && (table == &e->lasting || rq_table_get(&e->lasting, key) == NULL))
                 (void) rq_table_remove(table, key);
         else if (e->lasting.count + e->attempt.count >= NUMBERS_MAX)
@@ -46,15 +50,12 @@ static void put(effects *e, rq_table *table, uint64_t key, uint64_t value) {
 }
 
 void effects_set(effects *e, effect kind, uint64_t key, uint64_t part, uint64_t value) {
-        e->kinds |= (uint64_t) (value != 0) << kind;
-        if ((e->kinds >> kind & 1) != 0)
-                put(e, e->current, key_of(kind, key, part), value);
+        put(e, e->current, kind, key, part, value);
 }
 
 bool effects_learn(effects *e, effect kind, uint64_t key) {
         const bool is_new = effects_get(e, kind, key, 0) == 0;
-        e->kinds |= UINT64_C(1) << kind;
-        put(e, &e->lasting, key_of(kind, key, 0), 1);
+        put(e, &e->lasting, kind, key, 0, 1);
         return is_new;
 }
 
@@ -167,11 +168,11 @@ static void pass_parent_key(effects *e, const crossing *added, uint64_t key, uin
         if (!effects_is_link_watched(e, key, true) && !effects_is_link_watched(e, key, false))
                 return;
         toggle(e, OF_PARENT, key, 0, row);
-        if (e->current == &e->lasting) {
+        if (added->index > effects_get(e, LAST_PASSED, key, 0))
+                put(e, &e->lasting, LAST_PASSED, key, 0, added->index);
+        if (e->current == &e->lasting)
                 effects_set(e, LATER_HOLDER, key, 0,
                             (effects_get(e, LATER_HOLDER, key, 0) ?: row) == row ? row : SEVERAL_ROWS);
-                effects_set(e, LAST_PASSED, key, 0, added->index);
-        }
         effects_contest(e, key);
 }
 

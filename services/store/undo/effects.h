@@ -18,7 +18,7 @@ typedef enum effect {
         OF_ROW,         /* row: likewise, for all of its values and for its existence */
         OF_PARENT,      /* parent key: the XOR of the rows that have taken it or given it up */
         LATER_HOLDER,   /* parent key: the row that has taken it or given it up since, or SEVERAL_ROWS */
-        LAST_PASSED,    /* parent key: the last entry in which a row has done so */
+        LAST_PASSED,    /* parent key: the last entry in which any row has done so, for all attempts */
         OF_EQUALS,      /* content, age: as OF_ROW, for all such rows without a key in a rebuilt table */
         WHEN_FREE,      /* row of a virtual table: its OF_ROW when other rows had come and gone */
         IS_ABSENT,      /* row: it exists at one of the two points only */

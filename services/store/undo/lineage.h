@@ -68,10 +68,10 @@ typedef struct lineage_result {
         const char *name;
         const catalog_table *table; /* NULL: it no longer exists */
         const char *problem;        /* why the patch can't give it its complete former content, or NULL */
+        uint64_t dropped_at;        /* the entry of the patch that dropped it, if it has been restored; else 0 */
         uint64_t named_at;          /* the last entry that has created, rebuilt or renamed it, or 0 */
         bool is_shadow;
         bool has_predecessor;       /* a table that existed before the patch had its name */
-        bool is_restored;           /* after the patch dropped it */
         bool only_deletes;          /* in the patch */
         bool is_rebuilt;            /* during or after the patch */
         bool is_new;                /* it was created during or after the patch */

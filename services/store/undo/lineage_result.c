@@ -221,7 +221,7 @@ bool lineage_next(const lineage *l, lineage_result *result) {
         *result = (lineage_result) {
                 .track = t, .name = had_other_name ? t->former_name : t->name,
                 .table = t->table, .is_shadow = t->is_shadow, .has_predecessor = t->has_predecessor,
-                .is_restored = reverted_drop(t).restored.index != 0,
+                .dropped_at = reverted_drop(t).dropped.index,
                 .only_deletes = !t->has_patch_values, .is_rebuilt = t->rebuilt.index != 0, .named_at = t->named_at,
                 .problem = t->is_wanted && t->problem[0] != '\0' ? t->problem : NULL,
                 .is_new = t->created.index != 0 || t->absences != NULL || t->rebuilt.index != 0,

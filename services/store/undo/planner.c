@@ -340,7 +340,7 @@ static void end_survey(planner *p) {
                 if (t.table != NULL)
                         *subject_of(all, t.table) = (subject) {
                                 .only_inserts = !is_branch(p) && t.only_deletes, .is_rebuilt = t.is_rebuilt,
-                                .is_new = t.is_new, .is_replaced = t.has_predecessor, .is_restored = t.is_restored,
+                                .is_new = t.is_new, .is_replaced = t.has_predecessor, .dropped_at = t.dropped_at,
                                 .named_at = t.named_at,
                         };
 }

@@ -14,10 +14,10 @@ typedef struct subject {
         bool is_new;           /* created, rebuilt or restored since the patch began */
         bool is_rebuilt;       /* so rows may be gone without a recorded change */
         bool is_replaced;      /* it has taken the name of another table, whose rows are gone */
-        bool is_restored;      /* after the patch dropped it */
         bool is_partial;       /* some of its changes in the range are not in the patch */
         bool is_written_later;
         bool is_exact;         /* a virtual table whose shadow tables are patched completely */
+        uint64_t dropped_at;   /* the entry of the patch that dropped it, if it has been restored; else 0 */
         uint64_t named_at;     /* the entry since which it has its name, or 0 */
         uint64_t columns;      /* the column_bit() of those whose later changes matter one by one */
         uint64_t ages;         /* a bit for each age of its steps */

@@ -122,7 +122,7 @@ static bool reads_written_table(review *r, const char *sql, const char *view) {
 /* Of an index over external content. */
 static bool is_outdated(review *r, const subject *index) {
         const catalog_table *content = catalog_named(&r->p->now, rq_bytes_text(r->content));
-        if (index->is_restored || (index->in_patch && !index->is_exact))
+        if (index->dropped_at != 0 || (index->in_patch && !index->is_exact))
                 return true;
         if (content == NULL)
                 return any_object(r, "view", r->content, reads_written_table);
