@@ -111,14 +111,14 @@ class Outcome:
     def parent_tables(self, row, column):
         """The serials of the table that a column referred to before the requests, and of the one it refers to now.
 
-        A restored table may refer to its parent by a former name. Unless another parent has that name, the renamed
-        table still decides whether the parent row exists. If it has got its name back, it was the parent all along.
+        A restored table may refer to its parent by a former name, and then no undo checks it against the renamed table.
+        If that table has got its name back, it was the parent all along.
         """
         then = self.plan.start.get(row.table_serial, row.table).references.get(column)
         old, new = named(self.plan.start, then), self.named_parent(row, column)
         if not old and new in self.plan.start and new == row.table.parents.get(column):
             old = new
-        return old, new or self.usable(old)
+        return old, new
 
     def has_replaced_parent(self, row, column):
         old, new = self.parent_tables(row, column)
@@ -137,12 +137,12 @@ class Outcome:
                 and self.has_unknown_parent(row, column, version[column])]
 
     def under_another_parent(self):
-        """The first half of sentence 8. References to a dropped table are restored, unless another has its name."""
+        """The first half of sentence 8. References to a name that no parent table has are restored unchecked."""
         found = []
         for row, column, key in self.restored_references():
             old, new = self.parent_tables(row, column)
             former = holder(self.plan.start[old], self.plan.start[old].rows, key) if old in self.tables else None
-            if self.has_unknown_parent(row, column, key) or former != self.holder(new, key):
+            if new and (self.has_unknown_parent(row, column, key) or former != self.holder(new, key)):
                 found.append(row)
         return found
 

@@ -7,6 +7,7 @@ from content import SHADOW, literal
 from oracle.rows import has_key
 
 LISTED_AT_MOST = 100
+SOME_ROW = "(some row)"     # The `row` of an entry whose key is unreadable.
 LITERAL = re.compile(r"'(?:[^']|'')*'|[^\s,()]+")
 
 
@@ -26,7 +27,7 @@ class Listing:
         keys = [sorted(literal(version[column]) for column in row.table.key)
                 for version in row.versions if has_key(row.table, version)]
         return {(row.table_serial, text) for text in self.texts[row.table_serial]
-                if text is None or not row.is_keyed or sorted(LITERAL.findall(text)) in keys}
+                if text in (None, SOME_ROW) or not row.is_keyed or sorted(LITERAL.findall(text)) in keys}
 
     def has(self, row):
         return self.is_full or bool(self.entries_of(row))

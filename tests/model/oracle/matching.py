@@ -19,6 +19,10 @@ def stored_rows(table, actual):
     return Counter(tuple(row[i] for i in positions) for row in found.rows.elements())
 
 
+def is_unchanged(table, actual):
+    return stored_rows(table, actual) == Counter(values(table, version) for version in table.rows.values())
+
+
 def groups_of(results):
     """Splits {Row: {values: Option}} into lists of rows that compete for the same values."""
     wanting = defaultdict(list)

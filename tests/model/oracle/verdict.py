@@ -4,8 +4,8 @@ from collections import Counter
 
 from content import Fault, quoted, shown
 from oracle.constraints import Outcome, holder, named
-from oracle.listing import LISTED_AT_MOST, Listing
-from oracle.matching import match
+from oracle.listing import LISTED_AT_MOST, SOME_ROW, Listing
+from oracle.matching import is_unchanged, match
 from oracle.rebuilds import names_in
 from oracle.rows import has_key
 
@@ -37,19 +37,21 @@ def require_only_skipped(what, plan, choice, listing):
     skipped = {entry for row in choice if row.may_be_listed(choice[row]) for entry in listing.entries_of(row)}
     for serial, texts in listing.texts.items():
         for text in texts:
-            if text is not None and (serial, text) not in skipped and not plan.migrations(serial):
+            if text not in (None, SOME_ROW) and (serial, text) not in skipped and not plan.migrations(serial):
                 raise Fault("%s: lists a row that isn't skipped" % what, "%s: %s" % (plan.table(serial).name, text))
 
 
-def without_warnings(plan, entries):
-    """Two rare cases list a table as a whole although it is reverted: it has a successor, or a column may have moved.
+def may_warn(plan, serial):
+    """Two rare cases list a whole table although it is reverted: it has a successor, or a column may have moved."""
+    return (any(plan.may_have_moved(change) for change in plan.chosen if change.table == serial)
+            or bool(plan.successors(serial, plan.names_of(serial))))
 
-    The table has one entry for both, which excuses no skipped row.
-    """
+
+def without_warnings(plan, entries):
+    """A table has one entry for both warnings, which excuses no skipped row."""
     entries = list(entries)
-    moved = {change.table for change in plan.chosen if plan.may_have_moved(change)}
     for serial in plan.written:
-        if plan.is_certain(serial) and (serial in moved or plan.successors(serial, plan.names_of(serial))):
+        if plan.is_certain(serial) and may_warn(plan, serial):
             warning = next((one for one in entries if one[0] == plan.table(serial).name and one[1] is None), None)
             if warning:
                 entries.remove(warning)
@@ -85,9 +87,17 @@ def require_cause(what, plan, entries):
         raise Fault("%s: lists a row although nothing has disturbed it" % what, str(entries))
 
 
+def skipped_tables(plan, actual, listing):
+    """The tables that are listed as a whole, other than as a warning. None of their changes was reverted."""
+    return {serial for serial, table in plan.present.items()
+            if None in listing.texts[serial] and is_unchanged(table, actual)
+            and (plan.may_skip_table(serial) or not may_warn(plan, serial))}
+
+
 def judge_undo(what, plan, actual, entries):
     """entries: the (table, row, why) that the undo listed."""
     listing = Listing(plan, without_warnings(plan, entries))
+    skipped = skipped_tables(plan, actual, listing)
     expected = {entry for row, option in plan.prescribed.items() if len(option.reverted) < len(row.pending)
                 for entry in listing.entries_of(row)}
 
@@ -95,7 +105,9 @@ def judge_undo(what, plan, actual, entries):
         """Reverting and skipping can give equal tables, as with a row replaced by its equal. The list then decides."""
         if row.must_be_listed(option) and not listing.has(row):
             return 10_000
-        if option.reverted and row.is_keyed and listing.entries_of(row) - expected:
+        if row.table_serial in skipped:
+            return bool(option.reverted)
+        if option.reverted and row.is_keyed and listing.entries_of(row) - expected - {(row.table_serial, None)}:
             return 100
         return option.reverted != plan.prescribed[row].reverted
     choice = match(what, plan, actual, cost)

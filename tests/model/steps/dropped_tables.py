@@ -6,6 +6,7 @@ import content
 import generate_sql
 from content import Fault, quoted
 from oracle import verdict
+from oracle.listing import LISTED_AT_MOST, SOME_ROW
 from oracle.plan import plan_undo
 from oracle.rebuilds import has_false_rebuild
 from steps import action, generator
@@ -20,11 +21,29 @@ def losses(entry):
 
 
 def rows_listed_by_rqctl(output):
-    """(table, None, why): a cell of rqctl's table may be cut or span lines, so only the table's name is compared."""
+    """(table, row, why). A cell of rqctl's table may be cut or span lines, so keys are not compared."""
     lines = [[cell.strip() for cell in line.strip("|").split(" | ")] for line in output.splitlines() if line[:1] == "|"]
     header = ["table", "row", "why"]
     listed = lines[lines.index(header) + 1:] if header in lines else []
-    return [(line[0], None, line[2]) for line in listed if len(line) == 3]
+    return [(line[0], SOME_ROW if line[1] else None, line[2]) for line in listed if len(line) == 3]
+
+
+def has_renamed_parent(plan, table):
+    return any(parent.name in table.references.values() and plan.present[serial].name != parent.name
+               for serial, parent in plan.start.items() if serial in plan.present)
+
+
+def judge_restore(plan, restored, actual, status, entries):
+    """A restored table whose parent was renamed must be listed as a whole. That entry excuses no skipped row."""
+    due = {table.name for table in map(plan.table, restored) if has_renamed_parent(plan, table)}
+    warnings = {entry[0]: entry for entry in entries if entry[0] in due and entry[1] is None}
+    is_full = len(entries) >= LISTED_AT_MOST
+    others = [entry for entry in entries if is_full or entry not in warnings.values()]
+    choice = verdict.judge_undo("undo-drop", plan, actual, others)
+    if due and not is_full and (due != warnings.keys() or status != 1):
+        raise Fault("undo-drop: a table with a renamed parent is not reported",
+                    "%s: exit status %d; listed: %s" % (sorted(due), status, entries))
+    return choice
 
 
 def is_testable(trial, entry):
@@ -71,7 +90,7 @@ def undo_drop(trial, step):
         choice = {}
     else:
         plan = plan_undo(trial.model, entry.begin, entry.end, restored=restored)
-        choice = verdict.judge_undo("undo-drop", plan, actual, rows_listed_by_rqctl(output))
+        choice = judge_restore(plan, restored, actual, status, rows_listed_by_rqctl(output))
         skipped = {row for rows in plan.skippable for row in rows
                    if row.table_serial not in restored and not choice[row].reverted}
         for row, due in plan.prescribe(skipped)[0].items():
