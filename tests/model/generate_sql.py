@@ -179,9 +179,20 @@ class Writer:
     def delete(self):
         return "DELETE FROM %s%s" % (self.name, self.some_rows())
 
+    def is_misread_in_upsert(self, c):
+        """SQLite 3.40.1 turns an integer in `excluded.c` into a REAL if c is stored at a REAL column's declared index.
+
+        The two orders differ after a virtual column.
+        """
+        declared = self.model.db.execute("PRAGMA main.table_xinfo(%s)" % self.name).fetchall()
+        stored = [column[1] for column in declared if column[6] != 2]       # 2: a virtual generated column
+        return self.types[c] in ("INTEGER", "") and declared[stored.index(self.table.columns[c])][2] == "REAL"
+
     def upsert(self):
-        c = self.column(self.rng.choice(self.free))
-        return "%s ON CONFLICT(%s) DO UPDATE SET %s = excluded.%s" % (self.insert(), ", ".join(map(self.column, self.table.key)), c, c)
+        c = self.rng.choice(self.free)
+        value = self.expression(c) if self.is_misread_in_upsert(c) else "excluded." + self.column(c)
+        key = ", ".join(map(self.column, self.table.key))
+        return "%s ON CONFLICT(%s) DO UPDATE SET %s = %s" % (self.insert(), key, self.column(c), value)
 
     def bulk(self, count):
         """Inserts rows of 1 kB."""
