@@ -89,7 +89,7 @@ class Plan:
                     or "rebuilt" in self.migrations(serial, self.path))
 
     def is_ambiguous(self, row):
-        """Whether the manual lets rq skip a row without a key, because another row has had the same values."""
+        """Whether the manual lets rq skip a row without a key, because its values don't identify it with certainty."""
         if row.is_keyed or not row.now:
             return False
         serial, columns = row.table_serial, row.old_columns
@@ -98,6 +98,8 @@ class Plan:
             return True         # An equal, older row was deleted.
         for at, state in enumerate(self.since[1:], 1):
             if state.migrated.get(serial) in REBUILT:
+                if row.serial not in state.tables[serial].rows:
+                    return True     # The rebuild didn't copy it, so an undo has written a row with its values since.
                 written = [change.after for change in changes_of(self.since[at:]) if change in later]
                 twins = [version for other, version in state.tables[serial].rows.items() if other != row.serial
                          and not is_alike(version, row.now) and columns and is_alike(version, row.now, columns)]

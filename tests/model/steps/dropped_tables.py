@@ -96,7 +96,9 @@ def undo_drop(trial, step):
         for row, due in plan.prescribe(skipped)[0].items():
             if row.table_serial in restored and due.reverted and not choice[row].reverted:
                 raise Fault("undo-drop: a row doesn't come back", "%s; %s" % (row, said))
-    adopt(trial, step, choice, actual)
+    removed = [row for row, option in choice.items()
+               if row.table_serial in restored and not option.reverted and row.complete.versions[-1]]
+    adopt(trial, step, choice, actual, removed)
     trial.history[-1] = trial.history[-1]._replace(kind="opaque")
     return "exact" if restored else "refused: as_of is named"
 

@@ -66,11 +66,14 @@ def judge(trial, step, first, last, only, result):
     return "rows left out" if named else "exact" if any(row.pending for row in plan.rows) else "nothing to do"
 
 
-def adopt(trial, step, choice, actual):
-    """Makes an accepted outcome the model's state."""
+def adopt(trial, step, choice, actual, removed=()):
+    """Makes an accepted outcome the model's state. removed: rows that a restore has loaded and then removed."""
     model = trial.model
     was_sound = model.foreign_keys and not model.violates_foreign_keys()
-    model.adopt(choice.values(), actual.sequences)
+    model.adopt((choice | {row: row.complete for row in removed}).values(), actual.sequences)
+    if removed:
+        loaded = [[c for c in reversed(model.timeline[-1].changes) if c.row == row.serial] for row in removed]
+        model.adopt(zip(loaded, (row.complete.versions[::-1] for row in removed), strict=True), actual.sequences)
     if was_sound and model.violates_foreign_keys():
         violations = model.db.execute("PRAGMA foreign_key_check").fetchall()
         raise Fault("%s: violates a foreign key" % step["do"], str(violations))
