@@ -3,6 +3,8 @@
 A choice is {Row: Option}, with an option for each row of a plan.
 """
 
+from itertools import pairwise
+
 from changes import in_effect
 from oracle.rebuilds import REBUILT
 
@@ -33,6 +35,12 @@ def holder(table, rows, key):
 
 def named(tables, name):
     return next((serial for serial, table in tables.items() if table.name == name), None)
+
+
+def references_set(option, column):
+    """The parent keys that an option gives to a row, even for a while or on the way back to the one that it has."""
+    keys = [version and version[column] for version in option.versions]
+    return {new for old, new in pairwise(keys) if new not in (None, old)}
 
 
 class Outcome:
@@ -130,21 +138,22 @@ class Outcome:
         is_rebuilt = not self.plan.migrations(new, self.plan.since).isdisjoint(REBUILT)
         return self.has_replaced_parent(row, column) or (is_rebuilt and not self.holder(new, key))
 
-    def passing_unknown_parent(self):
-        """Rows that would get a reference to such a parent back for a while, as their changes are reverted."""
-        return [row for row, option in self.moved.items() for version in option.versions if version
-                for column in row.table.references if version[column] not in (None, row.now and row.now[column])
-                and self.has_unknown_parent(row, column, version[column])]
+    def has_another_parent(self, row, column, key):
+        """The first half of sentence 8. References to a name that no parent table has are restored unchecked."""
+        old, new = self.parent_tables(row, column)
+        former = holder(self.plan.start[old], self.plan.start[old].rows, key) if old in self.tables else None
+        return bool(new) and (self.has_unknown_parent(row, column, key) or former != self.holder(new, key))
+
+    def passing_lost_parent(self):
+        """Rows that would refer to an unknown parent for a while, or leave a lost parent and then return to it."""
+        def is_lost(row, column, key, last):
+            is_final = last and last[column] == key
+            return (self.has_another_parent if is_final else self.has_unknown_parent)(row, column, key)
+        return [row for row, option in self.moved.items() for column in row.table.references
+                for key in references_set(option, column) if is_lost(row, column, key, option.versions[-1])]
 
     def under_another_parent(self):
-        """The first half of sentence 8. References to a name that no parent table has are restored unchecked."""
-        found = []
-        for row, column, key in self.restored_references():
-            old, new = self.parent_tables(row, column)
-            former = holder(self.plan.start[old], self.plan.start[old].rows, key) if old in self.tables else None
-            if new and (self.has_unknown_parent(row, column, key) or former != self.holder(new, key)):
-                found.append(row)
-        return found
+        return [row for row, column, key in self.restored_references() if self.has_another_parent(row, column, key)]
 
     def refers_to_dropped_table(self):
         return any(serial not in self.tables for row, column, _ in self.restored_references()

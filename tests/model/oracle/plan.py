@@ -111,7 +111,7 @@ class Plan:
     def skippable(self):
         """What the manual lets rq skip although the rule reverts it, as sets of rows: whole tables, and single rows."""
         tables = {serial for serial in self.written if self.may_skip_table(serial)}
-        passing = Outcome(self, self.prescribed).passing_unknown_parent()
+        passing = Outcome(self, self.prescribed).passing_lost_parent()
         single = [{row} for row in self.rows if row.free and row.table_serial not in tables
                   and (row.was_changed_by_rebuild() or row.was_recorded_under_another_key()
                        or row.was_changed_without_key() or self.is_ambiguous(row) or row in passing)]
@@ -158,7 +158,7 @@ class Plan:
         origins = {change.origin for change in self.chosen}
         return (self.is_complete() and not self.may_be_uncertain() and all(c.origin in origins for c in later)
                 and not any(state.migrated for state in self.path[1:])
-                and not Outcome(self, self.prescribed).passing_unknown_parent())
+                and not Outcome(self, self.prescribed).passing_lost_parent())
 
     def has_violation_in_the_way(self):
         """Whether a row that already violates a foreign key is changed by the undo, or is in a WITHOUT ROWID table."""

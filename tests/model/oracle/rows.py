@@ -33,6 +33,8 @@ class Row:
         self.wanted = still_to_revert(changes, chosen)
         # The values of dropped columns are not restored.
         self.pending = [change for change in self.wanted if change.column in (None, *table.columns)]
+        if table.kind == "fts":     # Different rows share a rowid, so a change that was put back has a new position.
+            self.pending.sort(key=changes.index)
 
         whole = [change for change in self.pending if change.column is None]
         self.was_inserted = bool(whole) and whole[0].before is None
@@ -57,9 +59,13 @@ class Row:
         return [other for other in later.values() if other not in self.chosen and other.origin not in reverted
                 and other.column in (None, *self.table.columns)]
 
+    def was_left_free(self):
+        """Whether the requests left a full-text rowid free, by a statement or by an undo."""
+        return not [change for change in self.changes if change in self.chosen][-1].after
+
     def is_protected(self, column, group):
-        if self.table.kind == "fts" and self.was_deleted and not self.now:
-            return False                    # The requests left the rowid free, and it is free again.
+        if self.table.kind == "fts" and self.was_left_free() and not self.now:
+            return False
         later = self.later_changes(group[0])
         if self.table.kind == "rtree":      # Only in a full-text table does a write of the same values protect.
             later = [change for change in later if change.before != change.after]
@@ -90,7 +96,8 @@ class Row:
         """Whether the requests undid their own deletion of a full-text row after other writes to its rowid."""
         earlier = in_effect(self.changes[:self.changes.index(self.pending[0])])
         lasting = in_effect([change for change in self.changes if change in self.chosen])
-        return bool(earlier) and not {change.origin for change in earlier} & {change.origin for change in lasting}
+        undone = {change.origin for change in lasting} - {change.origin for change in self.pending}
+        return bool(earlier) and undone.isdisjoint(change.origin for change in earlier)
 
     def was_recorded_under_another_key(self):
         """A rare case: an undo after the requests cancelled or put back their key change, and other changes remain."""

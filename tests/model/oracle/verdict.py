@@ -3,7 +3,7 @@
 from collections import Counter
 
 from content import Fault, quoted, shown
-from oracle.constraints import Outcome, holder, named
+from oracle.constraints import Outcome, holder, named, references_set
 from oracle.listing import LISTED_AT_MOST, SOME_ROW, Listing
 from oracle.matching import is_unchanged, match
 from oracle.rebuilds import names_in
@@ -157,8 +157,7 @@ def had_lost_parent(plan, row):
     for column, name in origin.get(row.table_serial, row.table).references.items():
         serial = named(origin, name)
         then, now = origin.get(serial), plan.present.get(serial)
-        keys = {version[column] for version in row.complete.versions[1:] if version}
-        keys -= {None, row.now and row.now[column]}
+        keys = references_set(row.complete, column)
         if then and any(holder(then, then.rows, key) != (now and holder(now, now.rows, key)) for key in keys):
             return True
     return False
@@ -175,5 +174,5 @@ def may_conflict(plan):
     return (not plan.is_complete() or plan.may_be_uncertain()
             or any(was_written_without_key(row) or row.was_recorded_under_another_key() for row in plan.rows)
             or any(plan.successors(serial, plan.names_of(serial)) for serial in plan.written)
-            or bool(Outcome(plan, plan.prescribed).passing_unknown_parent())
+            or bool(Outcome(plan, plan.prescribed).passing_lost_parent())
             or bool(lost_values(plan, plan.chosen)) or any(had_lost_parent(plan, row) for row in plan.rows))
