@@ -64,8 +64,11 @@ class Row:
         return not [change for change in self.changes if change in self.chosen][-1].after
 
     def is_protected(self, column, group):
-        if self.table.kind == "fts" and self.was_left_free() and not self.now:
-            return False
+        if self.table.kind == "fts":
+            is_gone = self.was_inserted and not self.was_deleted    # Sentence 10: no row is left to delete.
+            if self.was_left_free() and not self.now and not is_gone:
+                return False
+            return any(map(self.later_changes, group))      # An undo may have cancelled writes between these.
         later = self.later_changes(group[0])
         if self.table.kind == "rtree":      # Only in a full-text table does a write of the same values protect.
             later = [change for change in later if change.before != change.after]
