@@ -9,6 +9,8 @@
 enum { NUMBERS_MAX = 12 * 1000 * 1000, FILTER_WORDS_MIN = 1 << 12, FILTER_WORDS_MAX = 1 << 23 };
 #define STORED_ZERO UINT64_C(0xd1b54a32d192ed03) /* a table stores no NULL */
 
+typedef enum move { COMES = 1, LEAVES } move;
+
 void effects_init(effects *e, planning *p, uint64_t patch_rows) {
         uint64_t words = FILTER_WORDS_MIN;
         while (words < FILTER_WORDS_MAX && words < patch_rows)
@@ -150,17 +152,21 @@ void effects_contest(effects *e, uint64_t key) {
                 planning_note(e->planning, rq_buf_append(&e->contested, &key, sizeof key));
 }
 
-/* A child that an ordinary write brings back has come anew, so that change counts twice. */
-static void count_child(effects *e, const crossing *added, uint64_t key, uint64_t child, int64_t change) {
+static bool has_come(const effects *e, uint64_t key, uint64_t child) {
+        return effects_get(e, OF_CHILD, key, child) != 0 && effects_get(e, LAST_MOVE, key, child) == COMES;
+}
+
+/* Later changes are added from the oldest on, and then steps from the newest on. */
+static void move_child(effects *e, const crossing *added, uint64_t key, uint64_t child, move direction) {
         if (!effects_is_link_watched(e, key, false))
                 return;
-        const int64_t before = (int64_t) effects_get(e, CHILD, key, child);
-        if (before < 0 && change > 0 && !added->is_by_plan)
-                effects_set(e, IS_RETURN, key, added->name, 1);
-        const int64_t after = before + change * (effects_get(e, IS_RETURN, key, added->name) != 0 ? 2 : 1);
-        effects_set(e, CHILD, key, child, (uint64_t) after);
-        effects_set(e, CHILDREN, key, 0, effects_get(e, CHILDREN, key, 0) + (after > 0) - (before > 0));
-        if (after > 0)
+        const bool before = has_come(e, key, child);
+        toggle(e, OF_CHILD, key, child, rq_hash_mix(0, added->name));
+        if (e->current == &e->lasting || effects_get(e, LAST_MOVE, key, child) == 0)
+                effects_set(e, LAST_MOVE, key, child, direction);
+        const bool after = has_come(e, key, child);
+        effects_set(e, CHILDREN, key, 0, effects_get(e, CHILDREN, key, 0) + after - before);
+        if (after)
                 effects_contest(e, key);
 }
 
@@ -182,8 +188,8 @@ void effects_add_links(effects *e, const crossing *added, uint64_t row, const bo
                 if (end.from == end.to || (columns != NULL && !link_end_is_in(&end, c, columns)))
                         continue;
                 if (end.of_child) {
-                        count_child(e, added, end.from, row, -1);
-                        count_child(e, added, end.to, row, 1);
+                        move_child(e, added, end.from, row, LEAVES);
+                        move_child(e, added, end.to, row, COMES);
                 } else {
                         pass_parent_key(e, added, end.from, row);
                         pass_parent_key(e, added, end.to, row);

@@ -27,8 +27,9 @@ typedef enum effect {
         EQUALS_DELETED, /* content: how many of those are gone */
         IS_UNNAMED,     /* identity: an undo of an earlier version has inserted such a row */
         CROSSED,        /* name, column / 64: the columns in which it was cancelled or applied already */
-        CHILD, CHILDREN, /* parent key, row: the arrivals of that child, less its departures; how many have any */
-        IS_RETURN,      /* parent key, name: that change has brought a child back which had left */
+        OF_CHILD,       /* parent key, row: the XOR of the names that have made that row come or leave */
+        LAST_MOVE,      /* parent key, row: which of the two the newest of these changes did */
+        CHILDREN,       /* parent key: how many rows have come by a change that is in effect */
         PLACE,          /* row: its rowid, if that may differ from the recorded one */
         HOLDER, GRAVE,  /* handle: the row that has it; name: the row that this change has removed */
         PLAN_HOLDER, PLAN_GRAVE, /* the same, at the point that the plan has reached */
