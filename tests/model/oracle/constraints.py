@@ -132,11 +132,13 @@ class Outcome:
         old, new = self.parent_tables(row, column)
         return bool(old and new) and old not in self.tables
 
+    def lacks_rebuilt_parent(self, row, column, key):
+        new = self.parent_tables(row, column)[1]
+        return not self.plan.migrations(new, self.plan.since).isdisjoint(REBUILT) and not self.holder(new, key)
+
     def has_unknown_parent(self, row, column, key):
         """Two rare cases: another table has replaced the parent table, or a rebuild may have left the parent out."""
-        new = self.parent_tables(row, column)[1]
-        is_rebuilt = not self.plan.migrations(new, self.plan.since).isdisjoint(REBUILT)
-        return self.has_replaced_parent(row, column) or (is_rebuilt and not self.holder(new, key))
+        return self.has_replaced_parent(row, column) or self.lacks_rebuilt_parent(row, column, key)
 
     def has_another_parent(self, row, column, key):
         """The first half of sentence 8. References to a name that no parent table has are restored unchecked."""
@@ -145,12 +147,16 @@ class Outcome:
         return bool(new) and (self.has_unknown_parent(row, column, key) or former != self.holder(new, key))
 
     def passing_lost_parent(self):
-        """Rows that would refer to an unknown parent for a while, or leave a lost parent and then return to it."""
+        """Rows that would refer to an unknown parent for a while, or leave a lost parent and then return to it.
+
+        The requests may have done the latter themselves, which counts only if the parent table was rebuilt.
+        """
         def is_lost(row, column, key, last):
             is_final = last and last[column] == key
             return (self.has_another_parent if is_final else self.has_unknown_parent)(row, column, key)
         return [row for row, option in self.moved.items() for column in row.table.references
-                for key in references_set(option, column) if is_lost(row, column, key, option.versions[-1])]
+                if any(is_lost(row, column, key, option.versions[-1]) for key in references_set(option, column))
+                or any(self.lacks_rebuilt_parent(row, column, key) for key in row.references_put_back(column))]
 
     def under_another_parent(self):
         return [row for row, column, key in self.restored_references() if self.has_another_parent(row, column, key)]

@@ -85,8 +85,7 @@ class Plan:
         is_reshaped = columns[0] - columns[-1] and columns[-1] - columns[0] and "rebuilt" in self.migrations(serial)
         dropped = {other for state in self.states[1:] for other, how in state.migrated.items() if how == "dropped"}
         replaces_another = any(self.names_of(other) & self.names_of(serial) for other in dropped - {serial})
-        return bool(is_reshaped or replaces_another or "reshaped" in self.migrations(serial)
-                    or "rebuilt" in self.migrations(serial, self.path))
+        return bool(is_reshaped or replaces_another or "reshaped" in self.migrations(serial))
 
     def is_ambiguous(self, row):
         """Whether the manual lets rq skip a row without a key, because its values don't identify it with certainty."""

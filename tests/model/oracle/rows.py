@@ -20,6 +20,17 @@ def is_alike(version, other, columns=None):
     return bool(version) and all(version[c] == other[c] for c in columns or other if c in version and c in other)
 
 
+def came_and_went(changes):
+    """Whether these changes of a full-text rowid only concern rows that took it while it was free, and are gone."""
+    held = None
+    for change in changes:
+        before, after = (change.origin.before, change.origin.after)[::change.sign]
+        if before != held:
+            return False
+        held = after
+    return not held
+
+
 class Row:
     """A row that the chosen requests changed."""
 
@@ -68,7 +79,10 @@ class Row:
             is_gone = self.was_inserted and not self.was_deleted    # Sentence 10: no row is left to delete.
             if self.was_left_free() and not self.now and not is_gone:
                 return False
-            return any(map(self.later_changes, group))      # An undo may have cancelled writes between these.
+            writes = [self.later_changes(change) for change in group]   # An undo may have cancelled some between these.
+            if self.was_left_free() and self.now:       # A later undo may have put the requests' own row back.
+                return not all(map(came_and_went, writes))
+            return any(writes)
         later = self.later_changes(group[0])
         if self.table.kind == "rtree":      # Only in a full-text table does a write of the same values protect.
             later = [change for change in later if change.before != change.after]
@@ -108,6 +122,13 @@ class Row:
         newest = {change.origin: change for change in of_key if change in self.chosen}
         undone = {newest[change.origin] for change in of_key if change not in self.chosen and change.origin in newest}
         return any(change is not key_change for key_change in undone for change in self.pending)
+
+    def references_put_back(self, column):
+        """The parent keys that the requests removed from a column, by a change that they undid themselves."""
+        chosen = [change for change in self.changes if change in self.chosen]
+        return {change.before.get(column) for at, change in enumerate(chosen)
+                if change.before and (change.column == column or not change.after)
+                and any(other.origin is change.origin for other in chosen[at + 1:])} - {None}
 
     def was_changed_by_rebuild(self):
         return any(change.by_migration and change.column for change in self.changes)

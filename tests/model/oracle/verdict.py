@@ -42,13 +42,17 @@ def require_only_skipped(what, plan, choice, listing):
 
 
 def may_warn(plan, serial):
-    """Two rare cases list a whole table although it is reverted: it has a successor, or a column may have moved."""
-    return (any(plan.may_have_moved(change) for change in plan.chosen if change.table == serial)
+    """The rare cases that list a whole table although it is reverted.
+
+    One of the requests rebuilt it, a column may have moved, or it has a successor.
+    """
+    return ("rebuilt" in plan.migrations(serial, plan.path)
+            or any(plan.may_have_moved(change) for change in plan.chosen if change.table == serial)
             or bool(plan.successors(serial, plan.names_of(serial))))
 
 
 def without_warnings(plan, entries):
-    """A table has one entry for both warnings, which excuses no skipped row."""
+    """A table has one entry for all warnings, which excuses no skipped row."""
     entries = list(entries)
     for serial in plan.written:
         if plan.is_certain(serial) and may_warn(plan, serial):
@@ -87,17 +91,25 @@ def require_cause(what, plan, entries):
         raise Fault("%s: lists a row although nothing has disturbed it" % what, str(entries))
 
 
-def skipped_tables(plan, actual, listing):
-    """The tables that are listed as a whole, other than as a warning. None of their changes was reverted."""
-    return {serial for serial, table in plan.present.items()
-            if None in listing.texts[serial] and is_unchanged(table, actual)
-            and (plan.may_skip_table(serial) or not may_warn(plan, serial))}
+def skipped_tables(plan, actual, listing, rows_affected):
+    """The tables that are listed as a whole, other than as a warning. None of their changes was reverted.
+
+    If the manual allows both for a table, it was a warning if the undo counts rows that no other table accounts for.
+    """
+    unchanged = {serial for serial, table in plan.present.items() if is_unchanged(table, actual)}
+    listed = {serial for serial in unchanged if None in listing.texts[serial]}
+    counted = {row.table_serial for row, option in plan.prescribed.items()
+               if option.reverted and row.table.kind == "table"}
+    warned = {serial for serial in listed if may_warn(plan, serial)}
+    either = {serial for serial in warned if plan.may_skip_table(serial)}
+    is_unaccounted = rows_affected and counted <= either | (listed - warned)
+    return (listed - warned) | (either - counted if is_unaccounted else either)
 
 
-def judge_undo(what, plan, actual, entries):
-    """entries: the (table, row, why) that the undo listed."""
+def judge_undo(what, plan, actual, entries, rows_affected=None):
+    """entries: the (table, row, why) that the undo listed. rows_affected: its count, if known."""
     listing = Listing(plan, without_warnings(plan, entries))
-    skipped = skipped_tables(plan, actual, listing)
+    skipped = skipped_tables(plan, actual, listing, rows_affected)
     expected = {entry for row, option in plan.prescribed.items() if len(option.reverted) < len(row.pending)
                 for entry in listing.entries_of(row)}
 
@@ -107,7 +119,8 @@ def judge_undo(what, plan, actual, entries):
             return 10_000
         if row.table_serial in skipped:
             return bool(option.reverted)
-        if option.reverted and row.is_keyed and listing.entries_of(row) - expected - {(row.table_serial, None)}:
+        is_meant = row.is_keyed or rows_affected == 0       # Otherwise, an entry may mean another row without a key.
+        if option.reverted and is_meant and listing.entries_of(row) - expected - {(row.table_serial, None)}:
             return 100
         return option.reverted != plan.prescribed[row].reverted
     choice = match(what, plan, actual, cost)

@@ -14,7 +14,7 @@ from oracle.rebuilds import has_false_rebuild
 from steps import action, generator
 
 # refusal: why nothing was done, or None. named: (table, row, why) of skipped rows. omitted: (kind, name).
-Result = namedtuple("Result", "refusal named omitted", defaults=[(), ()])
+Result = namedtuple("Result", "refusal named omitted rows_affected", defaults=[(), (), None])
 
 
 def may_lack_changes(trial, node, index):
@@ -33,7 +33,7 @@ def reason_to_refuse(trial, node, plan, first):
 def judge(trial, step, first, last, only, result):
     """Compares the database after an undo with what the oracle allows. Returns the outcome."""
     actual = trial.observe()
-    refusal, named, omitted = result
+    refusal, named, omitted, rows_affected = result
     steps = [(before, entry) for before, entry in pairwise(trial.history) if first.first <= entry.first <= last.first]
     if any(entry.kind == "reload" and entry.first >= first.first for entry in trial.history):
         content.require_same("undo across a load", trial.expected(), actual)
@@ -58,7 +58,7 @@ def judge(trial, step, first, last, only, result):
     if breaks_strict:
         raise Fault("undo: a strict undo is partial", str(result))
     content.require_same_schema("undo", trial.expected(), actual)
-    choice = verdict.judge_undo("undo", plan, actual, named)
+    choice = verdict.judge_undo("undo", plan, actual, named, rows_affected)
     verdict.require_warnings("undo", plan, choice, named)
     omissions.check_counters(choice, actual.sequences, omitted)
     trial.world.rows += verdict.count_rows(plan, choice)
@@ -83,7 +83,7 @@ def adopt(trial, step, choice, actual, removed=()):
 def result_of(document):
     done, *skipped = document["results"]
     omitted = [(one["kind"], one["name"]) for one in document.get("omitted", [])]
-    return Result(done.get("error"), skipped[0]["values"] if skipped else [], omitted)
+    return Result(done.get("error"), skipped[0]["values"] if skipped else [], omitted, done.get("rows_affected", 0))
 
 
 def undo_by_rqctl(trial, step, *words):
@@ -95,7 +95,7 @@ def undo_by_rqctl(trial, step, *words):
         return Result(errors)
     document = json.loads(output)
     result = result_of(document)
-    has_reverted = document["results"][0].get("rows_affected") or document.get("virtual_only")
+    has_reverted = result.rows_affected or document.get("virtual_only")
     if not has_reverted:
         content.require_same("undo that reports no change", trial.expected(), trial.observe())
     has_skipped = result.named or any(kind == "column" for kind, _ in result.omitted)
