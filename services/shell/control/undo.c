@@ -452,7 +452,8 @@ static void show_count(control *c, unsigned long long rows, bool virtual_only, b
                 (void) fputs(has_skipped ? "No row was reverted.\n" : "There was nothing to undo.\n", c->s.out);
 }
 
-static void tell_outcome(control *c, const json_value *root, const json_value *plan, const dropped_tables *dropped,
+/* False: the undo was refused. */
+static bool tell_outcome(control *c, const json_value *root, const json_value *plan, const dropped_tables *dropped,
                          bool as_json) {
         RQ_CLEANUP(rq_buf_done) rq_buf left = {0};
         const json_value *results = json_member(root, "results"), *done = results != NULL ? results->first : NULL,
@@ -483,6 +484,7 @@ static void tell_outcome(control *c, const json_value *root, const json_value *p
                                         left_count > 0 ? "Resolve the listed conflicts, and repeat the undo"
                                                        : "The changed columns no longer exist: read their old values "
                                                          "with --as-of");
+        return !is_refused;
 }
 
 static bool is_request_number(const char *text) {
@@ -590,11 +592,12 @@ void control_undo(control *c, int count, char **words) {
                 return;
         (void) snprintf(from, sizeof from, "%llu", number_of(root, "from"));
         (void) snprintf(to, sizeof to, "%llu", number_of(root, "to"));
-        if (!ask(c, "POST", from, to, &answer))
-                return;
-        if (as_json)
+        const bool has_response = ask(c, "POST", from, to, &answer);
+        if (has_response && as_json)
                 (void) fprintf(c->s.out, "%.*s\n", (int) answer.body.size, (const char *) answer.body.data);
-        const json_value *outcome = read_answer(c, &answer, &tree);
-        if (outcome != NULL)
-                tell_outcome(c, outcome, root, &dropped, as_json);
+        const json_value *outcome = has_response ? read_answer(c, &answer, &tree) : NULL;
+        if ((outcome == NULL || !tell_outcome(c, outcome, root, &dropped, as_json)) &&
+            dropped_tables_restorable(&dropped) > 0)
+                (void) fputs("The restored rows are unchecked: if a parent row was replaced since the drop, they refer "
+                             "to the new one. Resolve the error, and repeat the undo.\n", session_notes(&c->s));
 }

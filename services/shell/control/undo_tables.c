@@ -240,9 +240,9 @@ static bool load(control *c, const dropped_table *tables, size_t count) {
         const rq_bytes error = error_of(&loaded, &tree);
         if (error.size > 0)
                 session_error(&c->s, "the table %s was not restored: %.*s. If its rows refer to rows that were deleted "
-                                     "since, undo that request first. If their table or key was renamed, rename it "
-                                     "back. Or save the table with rqctl dump FILE TABLE --as-of %llu, correct the "
-                                     "file, and run rqctl load FILE",
+                                     "since, undo that request first; if it is one of these, add --table PARENT. If "
+                                     "their table or key was renamed, rename it back. Or save the table with rqctl "
+                                     "dump FILE TABLE --as-of %llu, correct the file, and run rqctl load FILE",
                               tables->name, (int) error.size, (const char *) error.data, tables->seen);
         return error.size == 0;
 }

@@ -264,6 +264,16 @@ static bool loses_values(const decision *d) {
         return false;
 }
 
+/* Whether the step takes a row out of a restored table. Its children had no parent before, unless they are new. */
+static bool only_completes_restore(const decision *d) {
+        if (d->planned->index != THIS_ENTRY || d->step.change.to.cells != NULL)
+                return false;
+        for (link_end end = {0}; link_end_next(&d->planning->now, &d->step.change, &end);)
+                if (!end.of_child && get(d, CHILDREN, end.from) != 0)
+                        return false;
+        return true;
+}
+
 static void note_made(const decision *d) {
         const row_change *c = &d->step.change;
         const catalog_table *t = table_of(d);
@@ -273,6 +283,7 @@ static void note_made(const decision *d) {
                 columns |= d->pending[i] ? column_bit(i) : 0;
         d->planning->outcome.done += t->owner == NULL;
         s->attempt.is_written = true;
+        s->attempt.needs_key_check |= !only_completes_restore(d);
         s->attempt.has_new_rows |= d->pending[t->column_count];
         s->attempt.updated |= is_update(c) ? columns : 0;
         pass_parent_keys(d);

@@ -156,7 +156,7 @@ size_t plan_put_result(plan_writer *w, const change_origin *origin, uint64_t scr
                 end(w, start);
         }
         for (uint32_t i = 0; i < p->now.table_count; i++) /* for foreign keys, which no virtual table takes part in */
-                if (p->subjects[i].attempt.is_written && p->now.tables[i].kind != CATALOG_VIRTUAL)
+                if (p->subjects[i].attempt.needs_key_check && p->now.tables[i].kind != CATALOG_VIRTUAL)
                         put_texts(w, PLAN_WRITTEN, (const char *const[]) { p->now.tables[i].name }, 1);
         return result;
 }

@@ -23,6 +23,7 @@ typedef struct subject {
         uint64_t ages;         /* a bit for each age of its steps */
         struct {
                 bool is_written, has_new_rows; /* the latter: rows were inserted or deleted */
+                bool needs_key_check;          /* in the log, if foreign keys are enforced */
                 bool has_conflicts, lacks_rows; /* a value was skipped; a whole row was */
                 bool has_moved_rows;           /* a row didn't get its recorded rowid */
                 int64_t moved_first, moved_last; /* the last consecutive rowids that such rows got */

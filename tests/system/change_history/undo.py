@@ -286,6 +286,27 @@ def restored_tables(c):
     c.check(take_back(node, index, table="people") == (2, []) and query(node, "SELECT * FROM k") == [], "table= limits an undo as tables= does")
 
 
+def restores_with_enforced_keys(c):
+    node = c.node("n1", "-fk")
+    node.wait_ready()
+    for has_new_child in (False, True):
+        execute(node, *("DROP TABLE IF EXISTS " + name for name in "gkp"), "CREATE TABLE p(id INTEGER PRIMARY KEY)",
+                "CREATE TABLE k(id INTEGER PRIMARY KEY, p REFERENCES p)", "CREATE TABLE g(k REFERENCES k)",
+                "INSERT INTO p VALUES(1), (2)", "INSERT INTO k VALUES(10, 1), (20, 2)", "INSERT INTO g VALUES(10)")
+        dropped = write(node, "PRAGMA foreign_keys = OFF", "DROP TABLE k")
+        execute(node, "PRAGMA foreign_keys = OFF", "REPLACE INTO p VALUES(1)", *["INSERT INTO g VALUES(10)"] * has_new_child)
+        code, out, err = rqctl(c, node, "--yes", "undo", str(dropped))
+        expected = (1, [(10,), (20,)], "rows are unchecked") if has_new_child else (0, [(20,)], "its parent in p")
+        c.check((code, query(node, "SELECT id FROM k")) == expected[:2] and expected[2] in out + err,
+                "a row with children, whose parent was replaced: %d %s %s" % (code, out, err))
+    execute(node, "DROP TABLE g")
+    both = str(write(node, "DROP TABLE k", "DELETE FROM p"))
+    code, out, err = rqctl(c, node, "--yes", "undo", both)
+    c.check(code == 1 and "--table PARENT" in err, "a request that deleted the parents, too: %d %s %s" % (code, out, err))
+    said = [rqctl(c, node, "--yes", "undo", both, *options) for options in (["--table", "p"], [])]
+    c.check(query(node, "SELECT id FROM k") == [(10,), (20,)], "the advice works: %s" % said)
+
+
 def changes_before_a_drop(c):
     node = c.node("n1")
     node.wait_ready()
@@ -443,8 +464,8 @@ def random_requests(c):
 
 
 TESTS = [a_hurried_day, others_go_on, what_cannot_be, typing_errors, keys_hold, old_violations,
-         tables_that_were_dropped_or_replaced, restored_tables, changes_before_a_drop, a_row_larger_than_a_statement,
-         a_period_that_is_partly_gone, while_others_write, any_node_does_it, random_requests]
+         tables_that_were_dropped_or_replaced, restored_tables, restores_with_enforced_keys, changes_before_a_drop,
+         a_row_larger_than_a_statement, a_period_that_is_partly_gone, while_others_write, any_node_does_it, random_requests]
 
 
 def main():
