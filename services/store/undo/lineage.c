@@ -289,7 +289,8 @@ static void create_table(lineage *l, rq_bytes sql, sql_ddl *ddl, event now) {
         t->created = now;
         t->named_at = now.index;
         t->has_predecessor = old != NULL && is_from_before(old);
-        t->is_replacement = now.in_patch && t->has_predecessor;
+        /* If the patch restores a table, its later undos may cancel changes that the dropped one had. */
+        t->is_replacement = now.in_patch && (t->has_predecessor || (old != NULL && ddl->as_of != 0));
 }
 
 /* The original continues under the name and with the columns of its copy. */
