@@ -8,11 +8,15 @@
 
 /* Outcomes of log entries depend on these, so a change needs a new feature level. */
 enum {
-        ACCESS_USERS_MAX          = 10000,
-        ACCESS_ROLES_MAX          = 1000,
-        ACCESS_TOKENS_MAX         = 50000,
+        ACCESS_USERS_MAX          = 40000,
+        ACCESS_ROLES_MAX          = 25000,
+        ACCESS_TOKENS_MAX         = 100000,
         ACCESS_KEYS_MAX           = 16,
-        ACCESS_BYTES_MAX          = 8 * 1024 * 1024, /* of the users, roles, tokens and keys, encoded */
+        ACCESS_BYTES_MAX          = 32 * 1024 * 1024, /* of the users, roles, tokens and keys, encoded */
+        ACCESS_USERS_MAX_0_5      = 10000,            /* these four apply below CATALOG_RULES_0_6 */
+        ACCESS_ROLES_MAX_0_5      = 1000,
+        ACCESS_TOKENS_MAX_0_5     = 50000,
+        ACCESS_BYTES_MAX_0_5      = 8 * 1024 * 1024,
         ACCESS_USER_ROLES_MAX     = 32,
         ACCESS_KEY_CLAIMS_MAX     = 64,
         ACCESS_KEY_JTIS_MAX       = 10000,

@@ -181,18 +181,27 @@ static bool has_lost_its_user(const access_draft *d, const access_item *item) {
                ((const Rq__AccessUser *) d->lists[LIST_USERS].items[at])->id != token->user_id;
 }
 
+_Static_assert(2 * ACCESS_ROLES_MAX + ACCESS_USERS_MAX <= ACCESS_OPERATIONS_MAX,
+               "one import can make all users, and all roles with a grant each");
+
 static void check_limits(access_draft *d) {
-        static const struct { size_t most; const char *noun; } limits[] = {
-                [LIST_ROLES] = { ACCESS_ROLES_MAX, "roles" }, [LIST_USERS] = { ACCESS_USERS_MAX, "users" },
-                [LIST_TOKENS] = { ACCESS_TOKENS_MAX, "tokens" }, [LIST_KEYS] = { ACCESS_KEYS_MAX, "JWT keys" },
+        static const struct { size_t most, most_0_5; const char *noun; } limits[] = {
+                [LIST_ROLES] = { ACCESS_ROLES_MAX, ACCESS_ROLES_MAX_0_5, "roles" },
+                [LIST_USERS] = { ACCESS_USERS_MAX, ACCESS_USERS_MAX_0_5, "users" },
+                [LIST_TOKENS] = { ACCESS_TOKENS_MAX, ACCESS_TOKENS_MAX_0_5, "tokens" },
+                [LIST_KEYS] = { ACCESS_KEYS_MAX, ACCESS_KEYS_MAX, "JWT keys" },
         };
-        for (size_t k = 0; k < sizeof limits / sizeof *limits && draft_is_sound(d); k++)
-                if (d->lists[k].count > limits[k].most)
-                        draft_refuse(d, ERROR_CONFLICT, "a cluster has at most %zu %s: remove some first",
-                                     limits[k].most, limits[k].noun);
-        if (draft_is_sound(d) && draft_measure(d) > ACCESS_BYTES_MAX)
-                draft_refuse(d, ERROR_CONFLICT, "the access catalog would exceed its limit of %d MiB: remove tokens, "
-                                                "users or grants first", ACCESS_BYTES_MAX >> 20);
+        const bool is_old = d->header->feature_level < CATALOG_RULES_0_6;
+        const size_t bytes_max = is_old ? ACCESS_BYTES_MAX_0_5 : ACCESS_BYTES_MAX;
+        for (size_t k = 0; k < sizeof limits / sizeof *limits && draft_is_sound(d); k++) {
+                const size_t most = is_old ? limits[k].most_0_5 : limits[k].most;
+                if (d->lists[k].count > most)
+                        draft_refuse(d, ERROR_CONFLICT, "a cluster has at most %zu %s: remove some first", most,
+                                     limits[k].noun);
+        }
+        if (draft_is_sound(d) && draft_measure(d) > bytes_max)
+                draft_refuse(d, ERROR_CONFLICT, "the access catalog would exceed its limit of %zu MiB: remove tokens, "
+                                                "users or grants first", bytes_max >> 20);
 }
 
 const Rq__AccessReceipt *access_catalog_receipt(const access_catalog *a, uint64_t key) {

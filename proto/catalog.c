@@ -208,6 +208,7 @@ static uint64_t expiry_of(const change *ch) {
 }
 
 static bool has_rules_0_5(const change *ch) { return ch->header->feature_level >= CATALOG_RULES_0_5; }
+static bool has_rules_0_6(const change *ch) { return ch->header->feature_level >= CATALOG_RULES_0_6; }
 
 static bool sets_switches(const change *ch) {
         return ch->asked->operation == RQ__CATALOG_CHANGE__OPERATION__SET_SWITCHES &&
@@ -299,6 +300,7 @@ static bool is_repeated(const change *ch, bool drops) {
 static bool admit(const change *ch) {
         const database_catalog *c = ch->catalog;
         const char *name = ch->asked->name;
+        const size_t most = has_rules_0_6(ch) ? DATABASES_MAX : DATABASES_MAX_0_5;
         size_t in_use = 0;
         for (size_t i = 0; i < c->count; i++)
                 in_use += c->entries[i].state != DATABASE_DROPPED;
@@ -306,9 +308,9 @@ static bool admit(const change *ch) {
                 refuse(ch, ERROR_DATABASE_EXISTS, "the database \"%.64s\" already exists", name);
         else if (find(c, DATABASE_STAGED, name, 0) != NULL)
                 refuse(ch, ERROR_DATABASE_EXISTS, "the database \"%.64s\" is being loaded: wait, or purge it", name);
-        else if (in_use >= DATABASES_MAX)
-                refuse(ch, ERROR_TOO_MANY_DATABASES, "the cluster has its limit of %d databases: drop one first",
-                       DATABASES_MAX);
+        else if (in_use >= most)
+                refuse(ch, ERROR_TOO_MANY_DATABASES, "the cluster has its limit of %zu databases: drop one first%s",
+                       most, has_rules_0_6(ch) ? "" : ", or upgrade all nodes to version 0.6");
         return ch->outcome->error == ERROR_NONE;
 }
 
@@ -322,10 +324,10 @@ static void create(const change *ch, bool forks) {
                 refuse_missing(ch, "", database_name_is_valid(asked->source) ? asked->source : "");
                 return;
         }
-        if (c->count >= CATALOG_ENTRIES_MAX) {
+        const size_t most = has_rules_0_6(ch) ? CATALOG_ENTRIES_MAX : CATALOG_ENTRIES_MAX_0_5;
+        if (c->count >= most) {
                 refuse(ch, ERROR_TOO_MANY_DATABASES,
-                       "the cluster has its limit of %d databases, including dropped ones: purge those first",
-                       CATALOG_ENTRIES_MAX);
+                       "the cluster has its limit of %zu databases, including dropped ones: purge those first", most);
                 return;
         }
         const bool staged = !forks && asked->staged;

@@ -15,13 +15,15 @@
 /* Outcomes of log entries depend on these, so a change needs a new feature level. */
 enum {
         DATABASE_NAME_BYTES_MAX = 63,
-        DATABASES_MAX           = 1000, /* live and staged, without the default one */
-        CATALOG_ENTRIES_MAX     = 4000, /* with the dropped ones */
+        DATABASES_MAX           = 20000, /* live and staged, without the default one */
+        CATALOG_ENTRIES_MAX     = 40000, /* with the dropped ones */
+        DATABASES_MAX_0_5       = 1000,  /* the same two, below CATALOG_RULES_0_6 */
+        CATALOG_ENTRIES_MAX_0_5 = 4000,
         CATALOG_KEEP_S          = 24 * 3600,
         CATALOG_RECEIPT_S       = 24 * 3600,
         CATALOG_RECEIPTS_MAX    = 30000, /* beyond that, the oldest one is deleted */
 };
-enum { CATALOG_BYTES_MAX = ACCESS_BYTES_MAX + 2 * 1024 * 1024, CATALOG_ERROR_BYTES = ACCESS_ERROR_BYTES };
+enum { CATALOG_BYTES_MAX = ACCESS_BYTES_MAX + 10 * 1024 * 1024, CATALOG_ERROR_BYTES = ACCESS_ERROR_BYTES };
 
 typedef enum database_state { DATABASE_LIVE, DATABASE_DROPPED, DATABASE_STAGED } database_state;
 

@@ -8,7 +8,7 @@
 #include "outcome_marks.h"
 
 enum {
-        MARK_TABLE_ROWS_MAX = 8192,  /* twice the entries of a catalog */
+        MARK_TABLE_ROWS_MAX = 49152, /* more than the entries of a catalog */
         MARK_ROW_KEPT       = 16,    /* a database keeps this many marks, */
         MARK_TABLE_RECENT   = 16384, /* and up to OUTCOME_MARKS_MAX of the last so many of the table */
         MARK_PURGED         = 0,     /* as an index: the database no longer exists */

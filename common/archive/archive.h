@@ -15,8 +15,8 @@
 #define ARCHIVE_ACCESS_NAME   "access.catalog"
 #define ARCHIVE_MANIFEST_NAME "manifest.json"
 
-enum { ARCHIVE_DATABASES_MAX = 1001, ARCHIVE_NAME_BYTES = 64, ARCHIVE_ERROR_BYTES = 200 };
-enum { ARCHIVE_ACCESS_BYTES_MAX = 20 * 1024 * 1024 };
+enum { ARCHIVE_DATABASES_MAX = 20001, ARCHIVE_NAME_BYTES = 64, ARCHIVE_ERROR_BYTES = 200 };
+enum { ARCHIVE_ACCESS_BYTES_MAX = 84 * 1024 * 1024 };
 
 typedef struct archive_database {
         char name[ARCHIVE_NAME_BYTES];

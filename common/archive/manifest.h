@@ -4,7 +4,7 @@
 
 #include "archive/archive.h"
 
-enum { MANIFEST_BYTES_MAX = 2 * 1024 * 1024 };
+enum { MANIFEST_BYTES_MAX = ARCHIVE_DATABASES_MAX * 2048 };
 
 /* Errors: RQ_ENOMEM. */
 rq_err manifest_write(const archive *a, rq_buf *out);

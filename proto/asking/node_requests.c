@@ -13,7 +13,7 @@
 
 enum {
         SMALL_BODY_BYTES   = 16 * 1024,
-        ANSWER_BYTES_MAX   = 1024 * 1024,
+        ANSWER_BYTES_MAX   = 16 * 1024 * 1024, /* the list of all databases fits */
         TEXT_BYTES         = 512,
         STEP_BUDGET        = 1000000,       /* of a write: it is a small one */
 };

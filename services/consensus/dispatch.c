@@ -43,7 +43,7 @@
 #include "write_check.h"
 
 enum { GOODBYE_MS = 200, SMALL_BODY_BYTES = 256, SNAPSHOT_BODY_BYTES = 512, MARKS_MAX = 64,
-       APPLIED_BODY_BYTES = 8192, FULL_BODY_BYTES = 16 * 1024,
+       APPLIED_BODY_BYTES = 8192, FULL_BODY_BYTES = 256 * 1024,
        ADDRESSES_BYTES_MAX = 8192 + 64 /* the list, and the rest of the body */ };
 
 static uint64_t deadline_of(uint64_t timeout_us) {

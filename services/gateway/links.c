@@ -265,7 +265,7 @@ static const ipc_rule store_rules[] = {
         { IPC_REQUEST_FAILED, IPC_STORE, SMALL_BODY, 0, on_request_failed },
         { IPC_STATUS, IPC_STORE, 0, STATUS_BYTES_MAX, on_store_status },
         { IPC_CHANGES, IPC_STORE, SMALL_BODY, IPC_PAYLOAD_BYTES_MAX, on_reply },
-        { IPC_ACCESS_STATE, IPC_STORE, SMALL_BODY, CATALOG_NAMES_BYTES_MAX, on_access_state },
+        { IPC_ACCESS_STATE, IPC_STORE, IPC_BODY_BYTES_MAX, CATALOG_NAMES_BYTES_MAX, on_access_state },
 };
 
 static const ipc_rule backup_rules[] = { { IPC_STATUS, IPC_BACKUP, 0, STATUS_BYTES_MAX, on_reply } };

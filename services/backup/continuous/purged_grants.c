@@ -139,7 +139,7 @@ static rq_err merge_database(const purged_grants *p, const purged_database *d, c
 
 rq_err purged_grants_merge(const purged_grants *p, database_catalog *ret_merged, rq_buf *notices) {
         RQ_CLEANUP(catalog_done) database_catalog merged = {0};
-        const record_header header = { .feature_level = ACCESS_LEVEL, .index = p->restored->index + 1 };
+        const record_header header = { .feature_level = CATALOG_RULES_0_6, .index = p->restored->index + 1 };
         rq_err r = catalog_copy(p->restored, &merged);
         merged.index = header.index; /* a catalog is invalid if its access catalog is newer */
         if (r >= 0)

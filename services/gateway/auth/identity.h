@@ -14,8 +14,8 @@
 #include "users/permissions.h"
 
 enum {
-        IDENTITIES_CACHED_MAX = 8192,
-        RIGHTS_CACHED_MAX     = 32768, /* pairs of identity and database */
+        IDENTITIES_CACHED_MAX = 20480,
+        RIGHTS_CACHED_MAX     = 65536, /* pairs of identity and database */
         IDENTITY_LABEL_BYTES  = ACCESS_NAME_BYTES_MAX + JWT_SUB_BYTES_SHOWN + 2,
 };
 

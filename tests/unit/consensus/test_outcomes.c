@@ -446,7 +446,8 @@ static void test_a_table_is_bounded(void **state) {
                 count += t.rows[i].capacity;
         assert_in_range(count, 500 * MARK_ROW_KEPT, 500 * MARK_ROW_KEPT + MARK_TABLE_RECENT);
         for (uint64_t database = 500; database < MARK_TABLE_ROWS_MAX + 10; database++)
-                mark_table_add(&t, (database_mark) { database, MARK_PURGED, 0 });
+                mark_table_add(&t, (database_mark) { database, database < MARK_TABLE_ROWS_MAX - 20 ? 1 : MARK_PURGED,
+                                                     0 });
         assert_int_equal(t.count, MARK_TABLE_ROWS_MAX);
         for (uint64_t database = 0; database < 500; database++)
                 assert_non_null(mark_table_row(&t, database));

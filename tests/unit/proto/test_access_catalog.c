@@ -18,6 +18,7 @@
 static database_catalog c;
 static catalog_outcome outcome;
 static uint64_t clock_us;
+static uint16_t level;
 static Rq__CatalogChange next_change; /* further fields of the next change */
 static Rq__AccessChange next_access;
 
@@ -29,6 +30,7 @@ static void reset_next(void) {
 static int begin(void **state) {
         (void) state;
         clock_us = 1000 * HOUR_US;
+        level = 0;
         reset_next();
         return 0;
 }
@@ -42,7 +44,8 @@ static int end(void **state) {
 static const Rq__AccessCatalog *content(void) { return access_catalog_content(c.access); }
 
 static record_header pass_entry(void) {
-        const record_header header = { .kind = RECORD_CATALOG, .index = ++c.index, .clock_us = ++clock_us };
+        const record_header header = { .kind = RECORD_CATALOG, .index = ++c.index, .clock_us = ++clock_us,
+                                       .feature_level = level };
         bool has_expired;
         assert_int_equal(catalog_advance(&c, &header, &has_expired), RQ_OK);
         return header;
@@ -260,8 +263,8 @@ static error_code apply_many(access_step step, size_t first, size_t count) {
         return apply(steps, count);
 }
 
-static void expect_limit(access_step step, size_t most) {
-        assert_int_equal(apply_many(step, 0, most), ERROR_NONE);
+static void expect_limit(access_step step, size_t existing, size_t most) {
+        assert_int_equal(apply_many(step, existing, most - existing), ERROR_NONE);
         assert_int_equal(apply_many(step, most, 1), ERROR_CONFLICT);
         assert_non_null(strstr(outcome.text, "a cluster has at most"));
 }
@@ -272,14 +275,23 @@ static void test_limits(void **state) {
         RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
         RQ_CLEANUP(catalog_done) database_catalog decoded = {0};
         (void) state;
-        expect_limit((access_step) STEP(CREATE_ROLE, NULL), ACCESS_ROLES_MAX);
-        expect_limit((access_step) STEP(CREATE_KEY, NULL, .roles = { first }), ACCESS_KEYS_MAX);
-        expect_limit((access_step) STEP(CREATE_USER, NULL, .roles = { first }), ACCESS_USERS_MAX);
-        expect_limit((access_step) STEP(CREATE_TOKEN, NULL, .user = first), ACCESS_TOKENS_MAX);
+        expect_limit((access_step) STEP(CREATE_ROLE, NULL), 0, ACCESS_ROLES_MAX_0_5);
+        expect_limit((access_step) STEP(CREATE_KEY, NULL, .roles = { first }), 0, ACCESS_KEYS_MAX);
+        expect_limit((access_step) STEP(CREATE_USER, NULL, .roles = { first }), 0, ACCESS_USERS_MAX_0_5);
+        expect_limit((access_step) STEP(CREATE_TOKEN, NULL, .user = first), 0, ACCESS_TOKENS_MAX_0_5);
         memset(hash, 'h', sizeof hash - 1);
-        assert_int_equal(apply_many((access_step) STEP(SET_PASSWORD, NULL, .password = hash), 0, ACCESS_USERS_MAX),
+        assert_int_equal(apply_many((access_step) STEP(SET_PASSWORD, NULL, .password = hash), 0, ACCESS_USERS_MAX_0_5),
                          ERROR_CONFLICT);
         assert_non_null(strstr(outcome.text, "8 MiB"));
+
+        level = CATALOG_RULES_0_6;
+        expect_limit((access_step) STEP(CREATE_ROLE, NULL), ACCESS_ROLES_MAX_0_5, ACCESS_ROLES_MAX);
+        expect_limit((access_step) STEP(CREATE_USER, NULL, .roles = { first }), ACCESS_USERS_MAX_0_5, ACCESS_USERS_MAX);
+        expect_limit((access_step) STEP(CREATE_TOKEN, NULL, .user = first, .comment = hash), ACCESS_TOKENS_MAX_0_5,
+                     ACCESS_TOKENS_MAX);
+        assert_int_equal(apply_many((access_step) STEP(SET_PASSWORD, NULL, .password = hash), 0, ACCESS_USERS_MAX),
+                         ERROR_CONFLICT);
+        assert_non_null(strstr(outcome.text, "32 MiB"));
         assert_true(catalog_encode(&c, &file) == RQ_OK && file.size < CATALOG_BYTES_MAX);
         assert_int_equal(catalog_decode(rq_buf_bytes(&file), &decoded), RQ_OK);
         assert_int_equal(access_catalog_hash(decoded.access), access_catalog_hash(c.access));

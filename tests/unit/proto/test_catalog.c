@@ -134,17 +134,19 @@ static void test_limits(void **state) {
         RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
         char name[DATABASE_NAME_BYTES_MAX + 1];
         (void) state;
+        const int entries_max = level < CATALOG_RULES_0_6 ? CATALOG_ENTRIES_MAX_0_5 : CATALOG_ENTRIES_MAX,
+                  live_max = level < CATALOG_RULES_0_6 ? DATABASES_MAX_0_5 : DATABASES_MAX;
         c.index = UINT64_C(1) << 56;
-        for (int i = 0; i < CATALOG_ENTRIES_MAX; i++) {
-                (void) snprintf(name, sizeof name, "%05d%058d", i, 0);
+        for (int i = 0; i < entries_max; i++) {
+                (void) snprintf(name, sizeof name, "%05u%058d", (unsigned) i % 100000, 0);
                 expect(NONE, CREATE, name, .key = 1);
-                if (i < CATALOG_ENTRIES_MAX - DATABASES_MAX)
+                if (i < entries_max - live_max)
                         expect(NONE, DROP, name, .key = 2);
         }
         for (size_t i = 0; i < c.count; i++)
                 c.entries[i].source = c.entries[i].size_limit = c.entries[i].durable_index = c.entries[i].bytes =
                         UINT64_MAX;
-        assert_true(catalog_encode(&c, &file) == RQ_OK && file.size <= CATALOG_BYTES_MAX);
+        assert_true(catalog_encode(&c, &file) == RQ_OK && file.size <= CATALOG_BYTES_MAX - ACCESS_BYTES_MAX);
         expect(TOO_MANY_DATABASES, UNDROP, c.entries[0].name);
         expect(NONE, DROP, name);
         expect(TOO_MANY_DATABASES, CREATE, "more");

@@ -909,7 +909,7 @@ static void test_only_a_clean_close_saves_the_syncs_of_opening(void **state) {
 }
 
 static void test_a_thousand_databases(void **state) {
-        const int count = SHORT_OR(32, DATABASES_MAX);
+        const int count = SHORT_OR(32, DATABASES_MAX_0_5);
         const setup s = { path, quick_io(), NULL, 0, SHORT_OR(8, 0) };
         const uint32_t open_max = s.open_max ?: OPEN_DATABASES_MAX;
         struct rlimit limit;
@@ -926,7 +926,8 @@ static void test_a_thousand_databases(void **state) {
                 (void) snprintf(name, sizeof name, "d%d", i);
                 write_to(create(name, NULL));
         }
-        if (count == DATABASES_MAX)
+        model.level = CATALOG_RULES_0_5;
+        if (count == DATABASES_MAX_0_5)
                 append_change(OP(CREATE), "more", "", ERROR_TOO_MANY_DATABASES);
         world_open(&w, &s);
         feed(&w, model.last);
