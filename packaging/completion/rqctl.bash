@@ -4,12 +4,12 @@ _rqctl() {
   local cur=${COMP_WORDS[COMP_CWORD]} flag=${COMP_WORDS[COMP_CWORD - 1]}
   COMPREPLY=()
   case $flag in
-  -c | --ca-cert | -d | --client-cert | -k | --client-key | --password-file | --profile | --token-file | import | --socket | --dir | --plot | --extensions-path | backup | dump | load | bundle | recover | mirror | status | wait | --once | --replace)
+  -c | --ca-cert | -d | --client-cert | -k | --client-key | --password-file | --profile | --token-file | import | --socket | --dir | --plot | --extensions-path | backup | dump | load | bundle | migrate | recover | mirror | status | wait | --once | --replace)
     compopt -o filenames 2>/dev/null
     mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;;
   -s | --scheme) mapfile -t COMPREPLY < <(compgen -W 'http https' -- "$cur") ;;
   -H | --host) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur") ;;
-  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --size-limit | --id | --role | --claims | --expires | --comment | --owner | --ssh | --wait | --as-of | --to-time | --cluster | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
+  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --databases | --jobs | --baseline | --size-limit | --id | --role | --claims | --expires | --comment | --owner | --ssh | --wait | --as-of | --to-time | --cluster | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
   bench) mapfile -t COMPREPLY < <(compgen -W 'insert queue read mixed' -- "$cur") ;;
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
   --access) mapfile -t COMPREPLY < <(compgen -W 'replace skip' -- "$cur") ;;
@@ -24,15 +24,16 @@ _rqctl() {
   user) mapfile -t COMPREPLY < <(compgen -W 'create drop hash-password list password roles' -- "$cur") ;;
   token) mapfile -t COMPREPLY < <(compgen -W 'create list revoke' -- "$cur") ;;
   jwt-key) mapfile -t COMPREPLY < <(compgen -W 'add list remove revoke' -- "$cur") ;;
-  database) mapfile -t COMPREPLY < <(compgen -W 'concurrent create drop fork limit list purge undrop' -- "$cur") ;;
+  database) mapfile -t COMPREPLY < <(compgen -W 'concurrent create drop fork limit list purge undrop urls' -- "$cur") ;;
   debug) mapfile -t COMPREPLY < <(compgen -W 'bundle' -- "$cur") ;;
   *)
     if [[ $cur == -* ]]; then
       mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --concurrent --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --profile --rate --reads --replace --role --scheme --seconds --secure --size-limit --skewed --socket
+        --baseline --databases --dry-run --jobs --status
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else
-      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel certificates clock consistency database debug doctor dump foreign-keys grant history init install jwt-key leader load logs mirror node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel certificates clock consistency database debug doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")
     fi ;;
   esac
 }

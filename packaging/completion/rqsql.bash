@@ -16,9 +16,10 @@ _rqsql() {
   -m | --mode) mapfile -t COMPREPLY < <(compgen -W 'box table markdown line list tabs csv json ndjson insert quote' -- "$cur") ;;
   -s | --scheme) mapfile -t COMPREPLY < <(compgen -W 'http https' -- "$cur") ;;
   -H | --host) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur") ;;
-  -a | --alternatives | -p | --port | -P | --prefix | --database | -u | --user | -t | --http-timeout | -e | --execute | --cmd | --separator | --newline | --nullvalue) ;;
+  -a | --alternatives | -p | --port | -P | --prefix | --databases | --jobs | --database | -u | --user | -t | --http-timeout | -e | --execute | --cmd | --separator | --newline | --nullvalue) ;;
   *)
-    mapfile -t COMPREPLY < <(compgen -W '--alternatives --as-of --bail --batch --branch --ca-cert --client-cert --client-key --cmd --echo --execute --file --header --help --host
+    mapfile -t COMPREPLY < <(compgen -W '--databases --jobs --write
+      --alternatives --as-of --bail --batch --branch --ca-cert --client-cert --client-key --cmd --echo --execute --file --header --help --host
       --database --http-timeout --init --insecure --mode --newline --noheader --nullvalue --password-file --port --prefix --profile --scheme --separator --socket --token-file --user
       --version' -- "$cur") ;;
   esac

@@ -16,3 +16,8 @@ bool document_ask(http_client *http, const char *method, const char *path, http_
         (void) rq_buf_append_text(&answer->body, "the user lacks the permission status");
         return false;
 }
+
+rq_bytes document_text(const json_value *object, const char *member) {
+        const json_value *value = json_member(object, member);
+        return value != NULL && value->text.size > 0 ? value->text : rq_bytes_text("");
+}

@@ -10,4 +10,8 @@
 bool document_ask(http_client *http, const char *method, const char *path, http_answer *answer, answer_tree *tree,
                   const json_value **ret_root);
 
+/* The text of a member; empty if there is none. TEXT_OF() gives the arguments of %.*s for it. */
+rq_bytes document_text(const json_value *object, const char *member);
+#define TEXT_OF(bytes) (int) (bytes).size, (const char *) (bytes).data
+
 #endif

@@ -8,8 +8,10 @@
 #include "as_rqlite/as_rqlite.h"
 #include "base/cleanup.h"
 #include "commands.h"
+#include "fleet/query.h"
 #include "input.h"
 #include "io/terminal.h"
+#include "io/text_file.h"
 #include "moments.h"
 #include "node_sql.h"
 #include "options.h"
@@ -145,6 +147,43 @@ static bool set_locale(void) {
         return false;
 }
 
+static void run_in_one(session *s, const options *o) {
+        s->stop = o->branch != NULL ? !moment_enter_branch(s, o->branch, o->as_of)
+                                    : o->as_of != NULL && (!moment_enter(s, o->as_of) || !moment_settle(s));
+        if (s->http.database.name[0] != '\0' && o->branch == NULL && o->as_of == NULL)
+                (void) database_open_session(s, true); /* the first statement reports a failure */
+        for (size_t i = 0; i < o->input_count && !s->stop; i++) {
+                const bool bail = s->bail;
+                s->bail |= o->inputs[i].bails;
+                (o->inputs[i].is_file ? run_file : run_text)(s, o->inputs[i].text);
+                s->bail = bail;
+        }
+        if (!o->goes_on || s->stop) {
+                /* that was all */
+        } else if (!o->batch && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO)) {
+                s->interactive = true;
+                if (greet(s)) {
+                        s->abandon = false;
+                        talk(s);
+                        s->failed = false; /* people have seen what failed */
+                }
+        } else {
+                input_read(s, stdin, "stdin");
+        }
+        transaction_end_of_input(s);
+}
+
+static void run_in_many(session *s, const options *o) {
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        const bool is_file = o->input_count == 0 || o->inputs[0].is_file;
+        const char *source = o->input_count > 0 ? o->inputs[0].text : "-";
+        const char *problem = is_file ? text_file_read(source, &text) : NULL;
+        if (problem != NULL)
+                session_error(s, "%s: %s", source, problem);
+        else
+                fleet_query(s, &o->fleet, is_file ? rq_buf_bytes(&text) : rq_bytes_text(source), o->writes);
+}
+
 int main(int argc, char **argv) {
         static session s; /* with what the options brought, it lives as long as the program */
         options o;
@@ -172,29 +211,10 @@ int main(int argc, char **argv) {
                 (void) fputs("rqsql: out of memory\n", stderr);
                 return EXIT_FAILURE;
         }
-        s.stop = o.branch != NULL ? !moment_enter_branch(&s, o.branch, o.as_of)
-                                  : o.as_of != NULL && (!moment_enter(&s, o.as_of) || !moment_settle(&s));
-        if (s.http.database.name[0] != '\0' && o.branch == NULL && o.as_of == NULL)
-                (void) database_open_session(&s, true); /* the first statement reports a failure */
-        for (size_t i = 0; i < o.input_count && !s.stop; i++) {
-                const bool bail = s.bail;
-                s.bail |= o.inputs[i].bails;
-                (o.inputs[i].is_file ? run_file : run_text)(&s, o.inputs[i].text);
-                s.bail = bail;
-        }
-        if (!o.goes_on || s.stop) {
-                /* that was all */
-        } else if (!o.batch && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO)) {
-                s.interactive = true;
-                if (greet(&s)) {
-                        s.abandon = false;
-                        talk(&s);
-                        s.failed = false; /* people have seen what failed */
-                }
-        } else {
-                input_read(&s, stdin, "stdin");
-        }
-        transaction_end_of_input(&s);
+        if (o.fleet.patterns != NULL)
+                run_in_many(&s, &o);
+        else
+                run_in_one(&s, &o);
         session_write_to(&s, NULL); /* closes the file of .output */
         if (fflush(stdout) != 0)
                 s.failed = true;

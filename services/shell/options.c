@@ -4,7 +4,7 @@
 #include "connection.h"
 
 enum { BAIL = 256, BATCH, COMMAND, INIT, HEADER, NO_HEADER, NULL_TEXT, SEPARATOR, NEWLINE, ECHO_ALL, AS_OF, BRANCH,
-       MODE };
+       DATABASES, JOBS, WRITE, MODE };
 
 static const struct option flags[] = {
         { "version", no_argument, NULL, 'v' },
@@ -15,6 +15,9 @@ static const struct option flags[] = {
         { "as-of", required_argument, NULL, AS_OF },
         { "branch", required_argument, NULL, BRANCH },
         { "bail", no_argument, NULL, BAIL },
+        { "databases", required_argument, NULL, DATABASES },
+        { "jobs", required_argument, NULL, JOBS },
+        { "write", no_argument, NULL, WRITE },
         /* those of sqlite3 */
         { "batch", no_argument, NULL, BATCH },
         { "cmd", required_argument, NULL, COMMAND },
@@ -59,6 +62,11 @@ void options_print_help(void) {
                       "      --bail               stop at the first error\n"
                       "      --batch              no prompt, even on a terminal\n"
                       "      --echo               print each statement before running it\n"
+                      "\n"
+                      "Many databases:\n"
+                      "      --databases PATTERN  run one query in all that match, such as 'shop-*'\n"
+                      "      --write              allow that statement to change them\n"
+                      "      --jobs N             databases at a time (default: 8)\n"
                       "\n"
                       "Output:\n"
                       "  -m, --mode MODE          box, table, markdown, line, list, tabs, csv, json,\n"
@@ -131,6 +139,9 @@ static rq_err take(void *arg, int flag) {
         case BAIL: s->bail = true; return RQ_OK;
         case AS_OF: o->as_of = optarg; return RQ_OK;
         case BRANCH: o->branch = optarg; return RQ_OK;
+        case DATABASES: return fleet_take_patterns(s, optarg, &o->fleet);
+        case JOBS: return fleet_take_jobs(s, optarg, &o->fleet);
+        case WRITE: o->writes = true; return RQ_OK;
         case BATCH: o->batch = true; return RQ_OK;
         case ECHO_ALL: s->echo = true; return RQ_OK;
         case HEADER: s->style.without_names = false; return RQ_OK;
@@ -151,6 +162,16 @@ static rq_err take(void *arg, int flag) {
         }
 }
 
+static const char *fleet_conflict(const session *s, const options *o) {
+        if (o->fleet.patterns == NULL)
+                return o->writes || o->fleet.jobs > 0 ? "--write and --jobs apply only with --databases" : NULL;
+        if (o->as_of != NULL || o->branch != NULL || s->echo || (o->goes_on && o->input_count > 0))
+                return "--databases takes none of --as-of, --branch, --cmd, --echo and --init";
+        if (o->input_count > 1 || (o->input_count == 0 && isatty(STDIN_FILENO)))
+                return "--databases takes one SQL statement: as an argument, with --file, or from a pipe";
+        return selection_conflict(s, o->fleet.patterns);
+}
+
 rq_err options_read(int argc, char **argv, session *s, options *ret_options) {
         options o = {0};
         reader reading = { .s = s, .o = &o };
@@ -158,6 +179,11 @@ rq_err options_read(int argc, char **argv, session *s, options *ret_options) {
         for (; r == RQ_OK && optind < argc; optind++) /* behind -- */
                 r = take_word(s, &o, argv[optind]);
         o.goes_on = o.input_count == reading.command_count;
+        const char *conflict = r == RQ_OK && !o.help ? fleet_conflict(s, &o) : NULL;
+        if (conflict != NULL) {
+                session_usage_error(s, "%s", conflict);
+                return RQ_EINVAL;
+        }
         *ret_options = o;
         return r;
 }

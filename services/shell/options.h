@@ -2,6 +2,7 @@
 #ifndef RQ_SHELL_OPTIONS_H
 #define RQ_SHELL_OPTIONS_H
 
+#include "fleet/fleet.h"
 #include "session.h"
 
 enum { OPTION_INPUTS_MAX = 100 };
@@ -14,6 +15,8 @@ typedef struct options {
         bool goes_on;           /* there is only --cmd: what people type, or standard input, follows */
         const char *as_of, *branch; /* or NULL */
         bool batch;             /* no prompt, even on a terminal */
+        fleet_options fleet;
+        bool writes;            /* --write */
 } options;
 
 /* Sets session's client and settings. argv stays in use; a password in it is hidden from the list of processes.

@@ -4,6 +4,7 @@
 
 #include "base/database_settings.h"
 #include "core/answer_tree.h"
+#include "fleet/fleet.h"
 #include "session.h"
 
 /* Of bench. */
@@ -36,6 +37,13 @@ typedef struct access_options {
         bool repeats_list;            /* --role, --claims or --table was given twice */
 } access_options;
 
+typedef enum migrate_mode { MIGRATE_APPLY, MIGRATE_STATUS, MIGRATE_DRY_RUN, MIGRATE_BASELINE } migrate_mode;
+
+typedef struct migrate_options {
+        migrate_mode mode;
+        const char *baseline; /* a version */
+} migrate_options;
+
 typedef struct control {
         session s;              /* the node that is asked, and how results look */
         bool yes;               /* --yes: nobody is asked whether to go on */
@@ -47,7 +55,7 @@ typedef struct control {
         const char *folder;     /* --dir */
         bool secure;            /* of init */
         const char *ssh;        /* of install and certificates renew, or NULL */
-        uint64_t wait_us;       /* of those too; 0: the default */
+        uint64_t wait_us;       /* of those and migrate; 0: the default */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
         bool strict;            /* of undo */
         const char *as_of;      /* --as-of, or NULL */
@@ -56,6 +64,8 @@ typedef struct control {
         database_options databases;
         access_options access;
         bench_options bench;
+        fleet_options fleet;
+        migrate_options migrate;
 } control;
 
 /* words[0] is the last word of the command's name; there are count and a NULL. What fails is told by session_error().
@@ -156,6 +166,9 @@ void control_bundle(control *c, int count, char **words);
 void control_restore(control *c, int count, char **words);
 void control_recover(control *c, int count, char **words);
 void control_rebuild(control *c, int count, char **words);
+/* migrate.c, database_urls.c */
+void control_migrate(control *c, int count, char **words);
+void control_database_urls(control *c, int count, char **words);
 /* mirror.c */
 void control_mirror(control *c, int count, char **words);
 /* mirror_index.c */

@@ -46,11 +46,6 @@ uint64_t document_number(const json_value *value) {
         return strtoull(text, NULL, 10);
 }
 
-rq_bytes document_text(const json_value *object, const char *member) {
-        const json_value *value = json_member(object, member);
-        return value != NULL && value->text.size > 0 ? value->text : rq_bytes_text("");
-}
-
 const json_value *document_first(const json_value *object, const char *member) {
         const json_value *array = json_member(object, member);
         return array != NULL ? array->first : NULL;

@@ -11,9 +11,6 @@ void document_refused(control *c, const http_answer *answer);
 /* "a.b.c"; NULL: there is none. */
 const json_value *document_find(const json_value *value, const char *path);
 
-/* The text of a member; empty if there is none. TEXT_OF() gives the arguments of %.*s for it. */
-rq_bytes document_text(const json_value *object, const char *member);
-#define TEXT_OF(bytes) (int) (bytes).size, (const char *) (bytes).data
 /* The first item of a member that is an array, or NULL. */
 const json_value *document_first(const json_value *object, const char *member);
 

@@ -17,7 +17,7 @@
 
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT, ALL,
-       LIST, CLUSTER,
+       LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE,
        ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID,
        ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS,
        SETTING /* plus a setting_id */ };
@@ -89,6 +89,9 @@ static const control_task all[] = {
         { "database purge", "NAME", "delete the dropped databases of this name permanently",
           .run = control_database_purge, .least = 1, .most = 1,
           .question = "Permanently delete the dropped data of %s? It can then no longer be restored." },
+        { "database urls", "", "print the name and URL of each database, for scripts", .run = control_database_urls },
+        { "migrate", "DIR", "apply the directory's numbered .sql files that each database lacks",
+          .run = control_migrate, .least = 1, .most = 1 },
 
         { "access enable", "", "admit the cluster's users and tokens, and enforce grants",
           .run = control_access_enable, .group = "Access control" },
@@ -198,7 +201,8 @@ static const struct {
           "directory of the cluster's files (default: cluster)" },
         { { "install", "certificates renew" }, "--ssh COMMAND",
           "how to log in, such as 'ssh -l ubuntu' (default: ssh)" },
-        { { "install", "certificates renew" }, "--wait TIME", "how long to wait for the nodes (default: 2m)" },
+        { { "migrate", "install", "certificates renew" }, "--wait TIME",
+          "how long to wait for the nodes (default: 2m; 30s for migrate)" },
         { { "install" }, "--replace", "move aside the data of any other node on those machines" },
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
@@ -212,6 +216,11 @@ static const struct {
         { { "jwt-key add" }, "--claims NAME,...", "other claims that its JWTs may have" },
         { { "database undrop", "database purge" }, "--id ID", "only the dropped database with this id" },
         { { "backup", "dump", "database fork" }, "--as-of TIME", "copy a past state: a request, 16:05, or -10m" },
+        { { "migrate", "database urls" }, "--databases PATTERN", "all databases that match, such as 'shop-*'" },
+        { { "migrate" }, "--status", "only show each database's version" },
+        { { "migrate" }, "--dry-run", "try the files, and keep nothing" },
+        { { "migrate" }, "--baseline VERSION", "adopt existing databases: only record the files up to this one" },
+        { { "migrate" }, "--jobs N", "databases at a time (default: 8)" },
         { { "backup", "load", "restore" }, "--all", "all databases and their settings, as one tar archive" },
         { { "load" }, "--access MODE", "with --all: replace the cluster's users with the archive's, or skip those" },
         { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
@@ -307,7 +316,7 @@ static bool takes_database(const control_task *task) {
         static const char *const names[] = {
                 "foreign-keys", "foreign-keys on", "foreign-keys off", "foreign-keys check", "backup", "dump", "load",
                 "restore", "history", "undo", "history on", "history off", "history forget", "mirror", "bench",
-                "grant", "revoke",
+                "grant", "revoke", "migrate",
         };
         for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
                 if (is_same(task->name, names[i]))
@@ -361,6 +370,9 @@ static const struct option flags[] = {
         { "access", required_argument, NULL, ACCESS },
         { "secure", no_argument, NULL, SECURE },         { "ssh", required_argument, NULL, SSH },
         { "wait", required_argument, NULL, WAIT },
+        { "databases", required_argument, NULL, DATABASES }, { "jobs", required_argument, NULL, JOBS },
+        { "status", no_argument, NULL, STATUS },             { "dry-run", no_argument, NULL, DRY_RUN },
+        { "baseline", required_argument, NULL, BASELINE },
         { "connections", required_argument, NULL, CONNECTIONS },
         { "seconds", required_argument, NULL, SECONDS },
         { "rate", required_argument, NULL, RATE },
@@ -447,6 +459,15 @@ static rq_err take_list(control *c, const char **list) {
         return RQ_OK;
 }
 
+static rq_err take_migrate_mode(control *c, migrate_mode mode) {
+        if (c->migrate.mode != MIGRATE_APPLY) {
+                session_usage_error(&c->s, "pass only one of --status, --dry-run and --baseline");
+                return RQ_EINVAL;
+        }
+        c->migrate = (migrate_options) { .mode = mode, .baseline = optarg };
+        return RQ_OK;
+}
+
 static rq_err take(void *arg, int flag) {
         control *c = arg;
         switch (flag) {
@@ -483,6 +504,11 @@ static rq_err take(void *arg, int flag) {
         case SECURE: c->secure = true; return RQ_OK;
         case SSH: c->ssh = optarg; return RQ_OK;
         case WAIT: return take_wait(c);
+        case DATABASES: return fleet_take_patterns(&c->s, optarg, &c->fleet);
+        case JOBS: return fleet_take_jobs(&c->s, optarg, &c->fleet);
+        case STATUS: return take_migrate_mode(c, MIGRATE_STATUS);
+        case DRY_RUN: return take_migrate_mode(c, MIGRATE_DRY_RUN);
+        case BASELINE: return take_migrate_mode(c, MIGRATE_BASELINE);
         case 'v': (void) puts("rqctl " RQ_VERSION); exit(EXIT_SUCCESS);
         case 'h': c->help = true; return RQ_OK;
         case CONNECTIONS:
@@ -620,8 +646,15 @@ static const char *misplaced_option(const control *c, const control_task *task, 
                        "only to restore";
         if (c->secure && task->run != control_init)
                 return "--secure applies only to init";
-        if ((c->ssh != NULL || c->wait_us > 0) && task->run != control_install && task->run != control_renew)
-                return "--ssh and --wait apply only to install and certificates renew";
+        if ((c->ssh != NULL || (c->wait_us > 0 && task->run != control_migrate)) && task->run != control_install &&
+            task->run != control_renew)
+                return "--ssh and --wait apply only to install and certificates renew, and --wait also to migrate";
+        if ((c->migrate.mode != MIGRATE_APPLY || c->fleet.jobs > 0) && task->run != control_migrate)
+                return "--status, --dry-run, --baseline and --jobs apply only to migrate";
+        if ((c->from != NULL || c->to != NULL) && task->run == control_migrate)
+                return "migrate takes neither --from nor --to: it applies all missing files";
+        if (c->fleet.patterns != NULL && task->run != control_migrate && task->run != control_database_urls)
+                return "--databases applies only to migrate and database urls";
         if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
             task->run != control_init && task->run != control_add && task->run != control_install &&
             task->run != control_renew)
@@ -637,7 +670,7 @@ static const char *misplaced_option(const control *c, const control_task *task, 
         }
         if (c->databases.id != 0 && task->run != control_database_undrop && task->run != control_database_purge)
                 return "--id applies only to database undrop and database purge";
-        return control_misused_access_option(c, task->run);
+        return selection_conflict(&c->s, c->fleet.patterns) ?: control_misused_access_option(c, task->run);
 }
 
 static void on_cancel(int number) {

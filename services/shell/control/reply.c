@@ -6,9 +6,10 @@
 
 #include "base/cleanup.h"
 #include "base/json_text.h"
+#include "io/text_file.h"
 #include "show/text.h"
 
-enum { NAME_BYTES_MAX = 64, FILE_BYTES_MAX = 32 * 1024 * 1024 };
+enum { NAME_BYTES_MAX = 64 };
 
 void reply_done(reply *r) {
         http_answer_done(&r->answer);
@@ -154,17 +155,7 @@ const char *body_end(control *c, rq_buf *body, rq_err built) {
 }
 
 bool body_read_file(control *c, const char *name, rq_buf *text) {
-        FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
-        const char *problem = file == NULL ? strerror(errno) : NULL;
-        char piece[16 * 1024];
-        for (size_t size; problem == NULL && (size = fread(piece, 1, sizeof piece, file)) > 0;)
-                problem = memchr(piece, '\0', size) != NULL    ? "it is not a text file"
-                          : text->size + size > FILE_BYTES_MAX ? "it is larger than 32 MiB"
-                          : rq_buf_printf(text, "%.*s", (int) size, piece) < 0 ? "out of memory" : NULL;
-        if (problem == NULL)
-                problem = ferror(file) ? strerror(errno) : text->size == 0 ? "it is empty" : NULL;
-        if (file != NULL && file != stdin)
-                (void) fclose(file);
+        const char *problem = text_file_read(name, text) ?: text->size == 0 ? "it is empty" : NULL;
         if (problem != NULL)
                 session_error(&c->s, "%s: %s", name, problem);
         return problem == NULL;

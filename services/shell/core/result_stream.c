@@ -74,7 +74,8 @@ static rq_err take_byte(result_stream *s, uint8_t c) {
         const bool plain = !s->in_string;
         if (s->in_values && plain && c == '[') {
                 s->row_depth = 1;
-                return rq_buf_append_text(&s->rows, s->rows.size == 0 ? "[[" : ",[");
+                const rq_err r = rq_buf_append_text(&s->rows, s->rows.size == 0 ? "[[" : ",[");
+                return r < 0 || s->row_prefix == NULL ? r : rq_buf_append_text(&s->rows, s->row_prefix);
         }
         if (s->in_values && plain && c != ']') /* commas and blanks */
                 return RQ_OK;

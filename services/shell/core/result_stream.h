@@ -20,6 +20,7 @@ typedef struct result_events {
 typedef struct result_stream {
         result_events events;
         size_t rows_bytes;      /* of a piece of rows, at least; the last one of a result may be shorter */
+        const char *row_prefix; /* inserted before the first value of each row, or NULL */
         rq_buf text;            /* the document without results; each is a 0 there */
         rq_buf rows;            /* since the last piece */
         unsigned depth, row_depth; /* row_depth: within a row */

@@ -108,6 +108,18 @@ static bool next_name(rq_bytes text, size_t *at, rq_buf *name) {
         return false;
 }
 
+static bool skip_symbol(rq_bytes text, size_t *at, char symbol) {
+        *at = sql_scan_skip_space(text, *at);
+        const bool is_there = *at < text.size && text.data[*at] == symbol;
+        *at += is_there;
+        return is_there;
+}
+
+/* Drops the schema of schema.name. */
+static bool next_qualified_name(rq_bytes text, size_t *at, rq_buf *name) {
+        return next_name(text, at, name) && (!skip_symbol(text, at, '.') || next_name(text, at, name));
+}
+
 bool statement_drops_table(rq_bytes text, rq_buf *name) {
         size_t at = 0;
         if (!sql_word_is(next_word(text, &at), "drop") || !sql_word_is(next_word(text, &at), "table"))
@@ -115,11 +127,20 @@ bool statement_drops_table(rq_bytes text, rq_buf *name) {
         size_t behind = at;
         if (sql_word_is(next_word(text, &behind), "if") && sql_word_is(next_word(text, &behind), "exists"))
                 at = behind;
-        if (!next_name(text, &at, name))
+        return next_qualified_name(text, &at, name);
+}
+
+bool statement_read_pragma(rq_bytes text, rq_buf *name, rq_buf *value) {
+        size_t at = 0;
+        if (!sql_word_is(next_word(text, &at), "pragma") || !next_qualified_name(text, &at, name))
                 return false;
-        if (next_word(text, &at).size > 0 || at == text.size || text.data[at++] != '.')
-                return true;
-        return next_name(text, &at, name);
+        const bool is_call = skip_symbol(text, &at, '(');
+        if (is_call || skip_symbol(text, &at, '=')) {
+                const bool is_negative = !skip_symbol(text, &at, '+') && skip_symbol(text, &at, '-');
+                if (!next_name(text, &at, value) || (is_negative && rq_buf_prepend(value, rq_bytes_text("-")) < 0))
+                        return false;
+        }
+        return (!is_call || skip_symbol(text, &at, ')')) && (skip_symbol(text, &at, ';') || at == text.size);
 }
 
 bool statement_may_write(rq_bytes text) {

@@ -5,9 +5,10 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "io/http_quick.h"
 
-enum { PROGRESS_BYTES = 1 << 20 };
+enum { PROGRESS_BYTES = 1 << 20, CANCEL_GRACE_US = 5 * 1000 * 1000 };
 
 #define NOT_HTTP_TEXT "not an HTTP port, and may be a Raft port. Use the node's -http-addr (default port 4001)"
 
@@ -18,6 +19,7 @@ typedef struct transfer {
         const http_request *request;
         http_answer *answer;
         uint64_t shown; /* bytes that the progress says */
+        uint64_t cancelled_us;
 } transfer;
 
 rq_err http_open(http_client *client) { return rq_http_new(NULL, &client->connections); }
@@ -74,7 +76,10 @@ static bool on_progress(void *arg, const rq_http_progress *progress) {
                 show_progress(t, progress->sent, progress->send_total);
         else
                 show_progress(t, progress->received, progress->receive_total);
-        return !http_cancelled;
+        if (!http_cancelled || !t->client->ignores_cancel)
+                return !http_cancelled;
+        t->cancelled_us = t->cancelled_us ?: rq_clock_mono_us();
+        return rq_clock_mono_us() < t->cancelled_us + CANCEL_GRACE_US;
 }
 
 /* Its own machine is asked directly, whatever the proxy is for others. */
@@ -324,7 +329,8 @@ void http_send(http_client *client, const http_request *request, http_answer *an
                         send_locally(client, request, answer);
                 if (answer->status != 0 || answer->sent || http_cancelled || (tried >= hosts && refusal.status == 0))
                         return;
-                (void) fprintf(stderr, "%s\n", answer->problem);
+                if (!request->is_quiet)
+                        (void) fprintf(stderr, "%s\n", answer->problem);
                 if (tried >= hosts)
                         break;
                 client->host = (client->host + 1) % hosts;

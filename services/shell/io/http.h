@@ -28,6 +28,7 @@ typedef struct http_client {
         const char *local_socket;          /* used if it exists and no host can be reached, or NULL */
         const char *ca_file, *cert_file, *key_file;
         bool insecure;
+        bool ignores_cancel;               /* Ctrl-C does not end its requests, unless they stall */
         bool hosts_are_implied;            /* they are a profile's: the user has not chosen a node */
         const char *refusal;               /* why no request may be sent, or NULL */
         const char *user, *password;       /* or NULL */
@@ -47,6 +48,7 @@ typedef struct http_request {
         rq_err (*take)(void *arg, rq_bytes piece);
         void *take_arg;
         bool progress;          /* shown on the terminal */
+        bool is_quiet;          /* hosts that are skipped are not named on stderr */
         bool endless;           /* no time limit */
         bool one_host;          /* it belongs to a transaction, which is open at one node only */
         bool quick;             /* a small POST with a type (http_quick.h); a client sends only such, or none */

@@ -15,6 +15,7 @@ typedef struct progress {
 
 /* total: 0 if it is not known. */
 void progress_show(progress *p, const char *verb, const char *name, uint64_t bytes, uint64_t total);
+void progress_count(progress *p, const char *verb, uint64_t count, uint64_t total, const char *things);
 /* To be called before any other output. */
 void progress_clear(progress *p);
 /* Prints a line that stays. */
