@@ -8,6 +8,9 @@
 
 enum { BRANCH_ID_BYTES = 40 };
 
+/* A timeout does not stop a write, so a short one would only send a slow file again. */
+#define FILE_TIMEOUT "5m"
+
 typedef struct migration_job {
         fleet_job *job;
         const migration_run *run;
@@ -17,13 +20,13 @@ typedef struct migration_job {
         char branch[BRANCH_ID_BYTES]; /* of a dry run, or "" */
 } migration_job;
 
-static bool post(migration_job *m, const char *path, rq_bytes body, reply *r) {
+static bool post(migration_job *m, const char *path, rq_bytes body, const char *timeout, reply *r) {
         const bool on_branch = m->branch[0] != '\0';
         char target[128];
         (void) snprintf(target, sizeof target, "%s%s%s", path, on_branch ? "&branch=" : "", m->branch);
         const http_request request = { .method = "POST", .path = rq_bytes_text(target), .body = body,
                                        .one_host = on_branch };
-        if (!fleet_send(m->job, request, &r->answer)) {
+        if (!fleet_send(m->job, request, timeout, &r->answer)) {
                 /* A branch is lost with its node. */
                 m->job->error.is_transient |= on_branch && (r->answer.status == 404 || r->answer.status == 421);
                 return false;
@@ -81,7 +84,7 @@ static bool read_state(migration_job *m) {
                         "NOCASE) AS own, sum(name NOT GLOB 'sqlite_*') AS total FROM sqlite_schema\",\"SELECT "
                         "substr(version, 1, 300) AS version, substr(name, 1, 300) AS name, substr(sha256, 1, 65) AS "
                         "sha256 FROM rq_migrations ORDER BY id LIMIT %zu\"]", m->run->list.count + 1000);
-        if (!post(m, "db/query?associative&level=linearizable", rq_bytes_text(body), &r) ||
+        if (!post(m, "db/query?associative&level=linearizable", rq_bytes_text(body), NULL, &r) ||
             !fleet_check(m->job, r.root))
                 return false;
         const json_value *results = json_member(r.root, "results");
@@ -128,7 +131,7 @@ static bool execute(migration_job *m, const migration_script *script) {
         RQ_CLEANUP(reply_done) reply r = {0};
         size_t index = 0;
         rq_assert((m->run->mode == MIGRATE_DRY_RUN) == (m->branch[0] != '\0'));
-        if (!post(m, "db/execute?transaction&typed", rq_buf_bytes(&script->body), &r))
+        if (!post(m, "db/execute?transaction&typed", rq_buf_bytes(&script->body), FILE_TIMEOUT, &r))
                 return false;
         const json_value *result = document_first(r.root, "results");
         for (; result != NULL && fleet_check(m->job, result); result = result->next)
@@ -166,7 +169,7 @@ static bool apply_files(migration_job *m) {
 static bool create_branch(migration_job *m) {
         RQ_CLEANUP(reply_done) reply r = {0};
         m->job->http.ignores_cancel = true; /* or the branch would stay for an hour */
-        const bool is_created = post(m, "db/branches", (rq_bytes) {0}, &r);
+        const bool is_created = post(m, "db/branches", (rq_bytes) {0}, NULL, &r);
         m->job->http.ignores_cancel = false;
         if (!is_created)
                 return !m->job->error.is_transient &&

@@ -120,7 +120,9 @@ static const char *add_pragma(builder *b, rq_bytes sql) {
                         return "this PRAGMA takes ON or OFF";
                 *(sql_word_is(rq_buf_bytes(&name), "foreign_keys") ? &b->enforces : &b->defers) = on;
                 add(b, STEP_OF_FILE, sql);
-        } else if (!statement_tunes(sql)) {
+        } else if (sql_word_is(rq_buf_bytes(&name), "query_only")) {
+                return "a migration cannot contain PRAGMA query_only. Remove it";
+        } else if (!matches(rq_buf_bytes(&name), "@(journal_mode|locking_mode|encoding)")) {
                 add(b, STEP_OF_FILE, sql);
         }
         return NULL;

@@ -156,9 +156,9 @@ static void take_refusal(fleet_job *job, const http_answer *answer) {
                                                                 : may_be_applied(answer->error);
 }
 
-bool fleet_send(fleet_job *job, http_request request, http_answer *answer) {
+bool fleet_send(fleet_job *job, http_request request, const char *default_timeout, http_answer *answer) {
         RQ_CLEANUP(rq_buf_done) rq_buf path = {0};
-        const char *timeout = job->fleet->s->timeout;
+        const char *timeout = job->fleet->s->timeout ?: default_timeout;
         const char separator = memchr(request.path.data, '?', request.path.size) != NULL ? '&' : '?';
         if (rq_buf_append_bytes(&path, request.path) < 0 ||
             (timeout != NULL && rq_buf_printf(&path, "%ctimeout=%s", separator, timeout) < 0))

@@ -48,8 +48,9 @@ void fleet_await_turn(fleet_job *job);
 /* To be called during the job's turn, before it prints. */
 void fleet_clear_progress(fleet_job *job);
 
-/* Sends a request, with the session's timeout. False: the status is not 200, and job->error says why. */
-bool fleet_send(fleet_job *job, http_request request, http_answer *answer);
+/* Sends a request. default_timeout applies without --http-timeout; NULL: the node's.
+ * False: the status is not 200, and job->error says why. */
+bool fleet_send(fleet_job *job, http_request request, const char *default_timeout, http_answer *answer);
 
 /* Sets job->error. Returns false. */
 bool fleet_fail(fleet_job *job, error_code code, const char *format, ...) __attribute__((format(printf, 3, 4)));

@@ -201,7 +201,7 @@ static bool run_attempt(attempt *a) {
         (void) snprintf(a->first_value, sizeof a->first_value, "\"%s\",", job->http.database.name);
         a->stream = (result_stream) { .events = { .on_rows = on_rows, .on_end = on_end, .arg = a },
                                       .rows_bytes = PIECE_BYTES, .row_prefix = a->first_value };
-        if (!fleet_send(job, request, &answer)) {
+        if (!fleet_send(job, request, NULL, &answer)) {
                 if (a->error.text[0] != '\0' || a->is_deferred)
                         job->error = a->error;
                 return false;

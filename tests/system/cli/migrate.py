@@ -106,7 +106,7 @@ def files_of_tools(c):
           "2.sql": f"-- migrate:up transaction:false\r\nSELECT '\n-- migrate:down\n'; -- down\n{two[:-2]}\r\n-- migrate:down\r\n{bad}",
           "3.sql": f"-----\n-- Up\n-----\n-- Down\n{bad}"}, "1 2 3"),
         ({"1.sql": f"\ufeffBEGIN IMMEDIATE TRANSACTION;\r\n{one}END;;\n\ufeffbegin;{two}SAVEPOINT s;{bad}ROLLBACK TO s; commit -- done"}, "1"),
-        ({"1.sql": f"PRAGMA journal_mode=DELETE; PRAGMA cache_size=-200; {one}CREATE TRIGGER x AFTER UPDATE ON t\nBEGIN\n"
+        ({"1.sql": f"PRAGMA main.journal_mode=DELETE; PRAGMA cache_size=-200; {one}CREATE TRIGGER x AFTER UPDATE ON t\nBEGIN\n"
                    "INSERT INTO t SELECT CASE WHEN 1 THEN 2 END;\nEND;\nUPDATE t SET v = v RETURNING v; PRAGMA user_version = 3; ANALYZE; PRAGMA optimize"}, "1"),
         ({"1.sql": one + "CREATE TEMP TABLE x(v); CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('a'); PRAGMA integrity_check",
           "2.sql": "CREATE TEMP TABLE x AS SELECT 2; INSERT INTO t SELECT * FROM x; DROP TABLE x; INSERT INTO f VALUES('b'); DROP TABLE f; DROP TABLE IF EXISTS y"}, "1 2"),
@@ -122,7 +122,7 @@ def files_of_tools(c):
 def refused_files(c):
     o = Operator(c)
     name, first = o.create(), {"1_a.sql": "CREATE TABLE t(v)"}
-    for text, message in [("ROLLBACK;", "a migration cannot contain ROLLBACK"), ("vacuum", "VACUUM"), ("BEGIN; SELECT 1;", "this BEGIN has no"),
+    for text, message in [("ROLLBACK;", "a migration cannot contain ROLLBACK"), ("vacuum", "VACUUM"), ("PRAGMA query_only=1", "a migration cannot"), ("BEGIN; SELECT 1;", "this BEGIN has no"),
                           ("BEGIN\nDELETE FROM t; COMMIT;", "unexpected text"), ("PRAGMA foreign_keys=OFF\nDROP TABLE t;", "invalid PRAGMA"),
                           ("PRAGMA foreign_keys=of;", "this PRAGMA takes"), ("/* x\nDROP TABLE t;", "this quote or comment"), (".read x", "a migration cannot"),
                           ("SELECT 'é'", "the text is not UTF-8"), ("-- Down\nDROP TABLE t", "this comment may"), ("-- +goose ENVSUB ON", "environment")]:
@@ -260,12 +260,13 @@ def failovers(c):
     o = Operator(c, 3)
     nodes = o.admin.nodes
     proxy = new_proxy(c, o.admin, None)
-    for is_direct, is_dry in ((True, True), (True, False), (False, True), (False, False)):
+    for front, is_dry in (("leader", True), ("leader", False), ("follower", False), ("proxy", True), ("proxy", False)):
         wait_for("the proxy knows all nodes", HANG, lambda: list(proxy.states().values()) == ["healthy"] * 3)
         leader = leader_of(nodes)
-        o.connect(leader if is_direct else proxy)
+        followers = [n for n in nodes if n is not leader]
+        o.connect({"leader": leader, "follower": followers[0], "proxy": proxy}[front])
         names = [o.create() for _ in range(20)]
-        run = start_counting(o, *["-a", ",".join(n.address() for n in nodes if n is not leader)] * is_direct, *["--dry-run"] * is_dry)
+        run = start_counting(o, *["-a", ",".join(n.address() for n in followers)] * (front == "leader"), *["--dry-run"] * is_dry)
         if is_dry:
             await_branch(o.admin.on(leader), run)
         else:
