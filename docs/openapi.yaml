@@ -1053,6 +1053,7 @@ paths:
               additionalProperties: false
               properties:
                 id: {type: integer, minimum: 1, description: Only the database with this id}
+                with_owner: {type: boolean, description: Also remove the users and roles that exist only for it}
       responses:
         '200':
           description: The dropped database
@@ -1419,6 +1420,103 @@ paths:
       responses:
         '200':
           description: The log index after which the setting is off
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /db/read-only:
+    put:
+      operationId: enableReadOnly
+      summary: Make writes to the database fail
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The log index after which the setting is on
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+    delete:
+      operationId: disableReadOnly
+      summary: Allow writes to the database
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      responses:
+        '200':
+          description: The log index after which the setting is off
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /db/restore:
+    post:
+      operationId: restore
+      summary: Replace the content of the database with its state at `as_of`
+      security: [{basic: [load, past]}, {token: [load, past]}]
+      parameters:
+        - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/force'}
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: '`index` of the restore, `as_of` of the restored state, whether that is `exact`, and `previous`: the `as_of` that reverses it, or null'
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '404': {description: History is off}
+        '410': {description: 'This node lacks that state, or could not keep the current one'}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {description: 'Nothing was done: the text says why'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
+  /usage:
+    get:
+      operationId: usage
+      summary: The size of each database, and its requests summed over the nodes
+      security: [{basic: [query, status]}, {token: [query, status]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: '`databases`, the `nodes` that were counted, and those that are `missing`'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -3121,6 +3219,11 @@ components:
       in: query
       description: Begins a concurrent transaction, as `BEGIN CONCURRENT` does
       schema: {type: boolean, const: true}
+    force:
+      name: force
+      in: query
+      description: Accepts the nearest earlier state, or a restore that cannot be reversed
+      schema: {type: boolean, const: true}
     exclusive:
       name: exclusive
       in: query
@@ -3282,7 +3385,7 @@ components:
         STEP_BUDGET_EXCEEDED, TRANSACTION_LEFT_OPEN, WRITE_IN_QUERY, DISK_FULL, LEADER_CHANGED, LOAD_ABORTED, NO_LEADER, OVERLOADED,
         RATE_LIMITED, STALE_READ, STALE_RIGHTS, STOPPING, TIMEOUT, TRANSACTION_CONFLICT, UNAVAILABLE, UPGRADE_PENDING, CANCELED, CONFLICT, FORBIDDEN,
         GONE, INVALID_REQUEST, KEY_OF_OTHER_USER, METHOD_NOT_ALLOWED, NOT_COMMITTED, NOT_FOUND, NO_TRANSACTION,
-        REQUEST_TOO_LARGE, SESSION_EXPIRED, UNAUTHORIZED, UNSUPPORTED, WRITE_SKIPPED, WRONG_EPOCH, WRONG_NODE, INTERNAL,
+        READ_ONLY, REQUEST_TOO_LARGE, SESSION_EXPIRED, UNAUTHORIZED, UNSUPPORTED, WRITE_SKIPPED, WRONG_EPOCH, WRONG_NODE, INTERNAL,
         OUTCOME_UNKNOWN, ALREADY_APPLIED, RESULT_LOST, DEADLINE_PASSED, SUPERSEDED, SERVICE_CRASHED]
     Duration:
       type: string
@@ -3517,7 +3620,7 @@ components:
         grants: {type: array, items: {$ref: '#/components/schemas/Grant'}}
     Database:
       type: object
-      description: The default database has only name, id, state and concurrent
+      description: The default database has only name, id, state, concurrent and read_only
       required: [name, id, state]
       properties:
         name: {type: string}
@@ -3526,6 +3629,8 @@ components:
         bytes: {type: integer, description: 'Its size on this node, without free pages. Absent for a user without select on the database'}
         size_limit: {type: integer, description: 'Bytes; 0 for no limit'}
         concurrent: {type: boolean, description: Its transactions run concurrently. Absent if that is off}
+        read_only: {type: boolean, description: Writes fail. Absent if that is off}
+        removed: {type: object, description: 'After a drop with_owner: the names of `users` and `roles`'}
         created: {type: string, format: date-time}
         forked_from: {type: integer, description: The id of its source. Absent for a fork of a past state}
         dropped: {type: string, format: date-time}

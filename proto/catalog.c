@@ -105,6 +105,12 @@ database_settings catalog_settings(const database_catalog *c, uint64_t number) {
         return catalog_entry_settings(catalog_find(c, number) ?: &plain);
 }
 
+bool catalog_has_switch(const database_catalog *c, uint64_t number, setting_id id) {
+        const catalog_entry *e = number != DEFAULT_DATABASE ? catalog_find(c, number) : NULL;
+        const uint32_t switches = e != NULL ? e->switches : number == DEFAULT_DATABASE ? c->default_switches : 0;
+        return (switches & setting_bit(id)) != 0;
+}
+
 void catalog_change_put_settings(Rq__CatalogChange *change, const database_settings *settings) {
         const bool creates = change->operation == RQ__CATALOG_CHANGE__OPERATION__CREATE,
                    forks = change->operation == RQ__CATALOG_CHANGE__OPERATION__FORK,
@@ -168,6 +174,13 @@ static void set_clock(database_catalog *c, const record_header *header, uint64_t
         catalog_summarize(c);
 }
 
+/* Only so many entries remain. The nodes erase the others' writes from their logs. */
+static void keep_entries(database_catalog *c, size_t count, const record_header *header) {
+        if (count < c->count && header->feature_level >= CATALOG_RULES_0_6)
+                c->purged_index = header->index;
+        c->count = count;
+}
+
 rq_err catalog_advance(database_catalog *c, const record_header *header, bool *ret_changed) {
         size_t kept = 0;
         if (record_clock_set_from_us(header) != 0)
@@ -180,7 +193,7 @@ rq_err catalog_advance(database_catalog *c, const record_header *header, bool *r
                 if (due_us == 0 || due_us > header->clock_us)
                         c->entries[kept++] = c->entries[i];
         }
-        c->count = kept;
+        keep_entries(c, kept, header);
         const rq_err r = c->access != NULL ? access_catalog_tidy(&c->access, c, header) : RQ_OK;
         catalog_summarize(c);
         return r;
@@ -406,7 +419,7 @@ static void purge(const change *ch) {
         }
         if (kept == c->count && name[0] != '\0')
                 refuse_missing(ch, "dropped ", name);
-        c->count = kept;
+        keep_entries(c, kept, ch->header);
 }
 
 static bool check_name(const change *ch) {
@@ -493,12 +506,13 @@ static rq_err change_access(const change *ch) {
         return r;
 }
 
-/* Creates, forks or publishes a database, and changes the access catalog: both or neither. */
+/* Creates, forks, publishes or drops a database, and changes the access catalog: both or neither. */
 static rq_err perform_with_access(const change *ch) {
         database_catalog *c = ch->catalog;
         const size_t count = c->count;
-        catalog_entry *staged = find(c, DATABASE_STAGED, ch->asked->name, ch->asked->number);
-        const catalog_entry before = staged != NULL ? *staged : (catalog_entry) {0};
+        const bool drops = ch->asked->operation == RQ__CATALOG_CHANGE__OPERATION__DROP;
+        catalog_entry *changed = find(c, drops ? DATABASE_LIVE : DATABASE_STAGED, ch->asked->name, ch->asked->number);
+        const catalog_entry before = changed != NULL ? *changed : (catalog_entry) {0};
         perform(ch);
         if (ch->outcome->repeated)
                 (void) take_receipt(ch);
@@ -508,8 +522,8 @@ static rq_err perform_with_access(const change *ch) {
         if (r >= 0 && ch->outcome->error == ERROR_NONE)
                 return RQ_OK;
         c->count = count;
-        if (staged != NULL)
-                *staged = before;
+        if (changed != NULL)
+                *changed = before;
         return r;
 }
 
@@ -548,6 +562,8 @@ static rq_err dispatch(const change *ch) {
                 perform(ch);
                 return c->count < count && c->access != NULL ? access_catalog_tidy(&c->access, c, ch->header) : RQ_OK;
         }
+        if (asked->operation == RQ__CATALOG_CHANGE__OPERATION__DROP && ch->header->feature_level >= CATALOG_RULES_0_6)
+                return perform_with_access(ch);
         switch (asked->operation) {
         case RQ__CATALOG_CHANGE__OPERATION__ACCESS: return take_receipt(ch) ? RQ_OK : change_access(ch);
         case RQ__CATALOG_CHANGE__OPERATION__CREATE:

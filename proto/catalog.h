@@ -53,6 +53,7 @@ typedef struct database_catalog {
         size_t receipt_count;
         steady_clock clock;
         uint64_t clock_reset_term; /* as in Catalog */
+        uint64_t purged_index;     /* likewise */
         uint32_t default_switches;
         uint64_t switches_hash;    /* changes with the switches of live databases; 0: all are off */
         uint64_t present_hash;     /* changes with the set of databases that are not dropped */
@@ -66,6 +67,9 @@ bool database_name_is_valid(const char *name);
 
 /* NULL: there is none. */
 catalog_entry *catalog_find(const database_catalog *c, uint64_t number);
+
+/* Whether the database of this number exists, and has this switch on. */
+bool catalog_has_switch(const database_catalog *c, uint64_t number, setting_id id);
 catalog_entry *catalog_find_live(const database_catalog *c, const char *name);
 /* Whether it is dropped or purged. False for a number that the catalog has not reached. */
 bool catalog_has_dropped(const database_catalog *c, uint64_t number);

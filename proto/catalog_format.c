@@ -79,6 +79,7 @@ rq_err catalog_pack(const database_catalog *c, const char *name, rq_buf *out) {
         head.index = c->index;
         head.term = c->term;
         head.default_switches = c->default_switches;
+        head.purged_index = c->purged_index;
         rq_err r = append_message(&head.base, out);
         if (name != NULL) {
                 catalog_entry *e = catalog_find_live(c, name);
@@ -158,6 +159,7 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
                 .entries = calloc(m->n_databases + 1, sizeof(catalog_entry)), .capacity = m->n_databases + 1,
                 .receipts = calloc(m->n_receipts + 1, sizeof(catalog_receipt)), .receipt_count = m->n_receipts,
                 .clock_reset_term = m->clock_reset_term, .default_switches = m->default_switches,
+                .purged_index = m->purged_index,
         };
         rq_err r = c.entries != NULL && c.receipts != NULL ? RQ_OK : RQ_ENOMEM;
         if (r >= 0 && !steady_clock_decode(rq_bytes_of(m->clock.data, m->clock.len), &c.clock))

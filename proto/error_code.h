@@ -101,6 +101,7 @@ typedef enum error_effect {
         X(NO_DATABASE, REFUSED)                                                                                        \
         X(NO_OTHER_VOTER, REFUSED)                                                                                     \
         X(NO_TRANSACTION, REFUSED)                                                                                     \
+        X(READ_ONLY, REFUSED)                                                                                          \
         X(REQUEST_TOO_LARGE, REFUSED)                                                                                  \
         X(SERVICE_CRASHED, REFUSED)                                                                                    \
         X(SESSION_EXPIRED, REFUSED)                                                                                    \

@@ -14,6 +14,8 @@ const setting_row setting_table[DB_SETTING_COUNT] = {
                                       .level = 4, .initial = true, .is_inherited = true },
         [DB_SETTING_CONCURRENT]   = { "concurrent", "/db/concurrent", "--concurrent", SETTING_TYPE_SWITCH,
                                       .level = 7, .in_catalog = true, .is_inherited = true },
+        [DB_SETTING_READ_ONLY]    = { "read_only", "/db/read-only", NULL, SETTING_TYPE_SWITCH,
+                                      .level = 7, .in_catalog = true },
 };
 
 setting_id setting_named(const char *name) {

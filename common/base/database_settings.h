@@ -1,8 +1,8 @@
 /* The settings of a database (docs/databases.md), declared in one table. Creation, forks, archives, restores, the
  * status and rqctl iterate it.
  *
- * A new switch that doesn't affect the outcome of log entries belongs in the catalog. It needs a row in the table, its
- * route in the gateway's endpoints.c, and its option and command in rqctl. No I/O. Any thread may call. */
+ * A new switch belongs in the catalog. It needs a row in the table, its route in the gateway's endpoints.c, and its
+ * option and command in rqctl. No I/O. Any thread may call. */
 #ifndef RQ_DATABASE_SETTINGS_H
 #define RQ_DATABASE_SETTINGS_H
 
@@ -18,6 +18,7 @@ typedef enum setting_id {
         DB_SETTING_CHANGES,
         DB_SETTING_HISTORY,
         DB_SETTING_CONCURRENT,
+        DB_SETTING_READ_ONLY,
         DB_SETTING_COUNT,
 } setting_id;
 
@@ -33,11 +34,14 @@ typedef struct setting_row {
         setting_type type;
         uint32_t level;    /* the feature level that changing it needs */
         uint64_t initial;  /* in a new named database */
-        bool in_catalog;   /* otherwise in the database's own state, where log entries can depend on it */
+        bool in_catalog;   /* otherwise in the database's own state */
         bool is_inherited; /* by a fork */
 } setting_row;
 
 extern const setting_row setting_table[DB_SETTING_COUNT];
+
+/* What a write to a database with DB_SETTING_READ_ONLY is told. Idempotency records contain it. */
+#define READ_ONLY_TEXT "the database is read-only: an administrator can allow writes with rqctl database read-only"
 
 /* A set of settings has one bit for each. */
 static inline uint32_t setting_bit(setting_id id) { return UINT32_C(1) << id; }

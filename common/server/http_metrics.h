@@ -14,7 +14,7 @@
         X(body_bytes_received) X(result_bytes_sent)
 
 /* Answers by endpoint and status. Place 0 is for requests that belong to no endpoint. */
-enum { METRICS_ENDPOINTS_MAX = 88, METRICS_STATUS_COUNT = 25 };
+enum { METRICS_ENDPOINTS_MAX = 96, METRICS_STATUS_COUNT = 25 };
 typedef struct endpoint_metrics {
         const char *path;  /* several entries may have the same; NULL: this entry and all after it are unused */
         uint64_t answers[METRICS_STATUS_COUNT]; /* metrics_status_at() */

@@ -24,13 +24,13 @@ _rqctl() {
   user) mapfile -t COMPREPLY < <(compgen -W 'create drop hash-password list password roles' -- "$cur") ;;
   token) mapfile -t COMPREPLY < <(compgen -W 'create list revoke' -- "$cur") ;;
   jwt-key) mapfile -t COMPREPLY < <(compgen -W 'add list remove revoke' -- "$cur") ;;
-  database) mapfile -t COMPREPLY < <(compgen -W 'concurrent create drop fork limit list purge undrop urls' -- "$cur") ;;
+  database) mapfile -t COMPREPLY < <(compgen -W 'concurrent create drop fork limit list purge read-only restore undrop urls usage' -- "$cur") ;;
   debug) mapfile -t COMPREPLY < <(compgen -W 'bundle' -- "$cur") ;;
   *)
     if [[ $cur == -* ]]; then
       mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --concurrent --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --profile --rate --reads --replace --role --scheme --seconds --secure --size-limit --skewed --socket
-        --baseline --databases --dry-run --jobs --status
+        --baseline --databases --dry-run --force --jobs --sort --status --with-owner
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else
       mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel certificates clock consistency database debug doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")

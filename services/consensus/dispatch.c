@@ -411,6 +411,7 @@ static rq_err on_applied(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (c->store_damaged)
                 checkpoint = snapshot_receipt_limit_checkpoint(c->receipt, checkpoint);
         purge_on_store(c, body->history, body->forgotten_us);
+        purge_on_database_purged(c, body->purged_index);
         clocks_on_store(c, rq_bytes_of(body->clock.data, body->clock.len));
         if (body->switched_profile != 0)
                 divergence_on_switch(c->divergence, body->switched_profile);

@@ -28,11 +28,12 @@ enum {
 typedef struct purged {
         uint64_t wall_us;      /* when it began */
         uint64_t forgotten_us; /* what the store had said then */
+        uint64_t purged_index;
 } purged;
 
 struct purge {
         bool history;          /* as the store says */
-        uint64_t forgotten_us;
+        uint64_t forgotten_us, purged_index;
         uint64_t due_us;
         bool loaded;
         purged done;
@@ -54,6 +55,16 @@ void purge_on_store(consensus *c, bool history, uint64_t forgotten_us) {
         consensus_wake(c);
 }
 
+/* A store that replays the log names earlier purges again. */
+void purge_on_database_purged(consensus *c, uint64_t index) {
+        purge *p = c->purge;
+        if (index <= p->purged_index)
+                return;
+        p->purged_index = index;
+        p->due_us = 0;
+        consensus_wake(c);
+}
+
 /* --- the file -------------------------------------------------------------------------------- */
 
 /* Without the file, nothing is older than the node. */
@@ -63,8 +74,9 @@ static purged load(const consensus *c) {
         char *rest;
         if (log_io_load(c->o.io, c->o.dir_fd, PURGED_NAME, LINE_BYTES, &line) >= 0 &&
             rq_buf_append(&line, "", 1) >= 0) {
-                const uint64_t wall_us = strtoull((const char *) line.data, &rest, 10);
-                return (purged) { .wall_us = wall_us, .forgotten_us = strtoull(rest, NULL, 10) };
+                const uint64_t wall_us = strtoull((const char *) line.data, &rest, 10),
+                               forgotten_us = strtoull(rest, &rest, 10);
+                return (purged) { wall_us, forgotten_us, strtoull(rest, NULL, 10) };
         }
         const bool is_born = fstatat(c->o.dir_fd, IDENTITY_NAME, &st, 0) == 0;
         return (purged) { .wall_us = is_born ? (uint64_t) st.st_mtime * 1000000 : rq_clock_wall_us() };
@@ -73,7 +85,8 @@ static purged load(const consensus *c) {
 /* If that fails, the next start purges once more. */
 static void store(const consensus *c, const purged *done) {
         char line[LINE_BYTES];
-        (void) snprintf(line, sizeof line, "%" PRIu64 " %" PRIu64 "\n", done->wall_us, done->forgotten_us);
+        (void) snprintf(line, sizeof line, "%" PRIu64 " %" PRIu64 " %" PRIu64 "\n", done->wall_us, done->forgotten_us,
+                        done->purged_index);
         (void) log_io_replace(c->o.io, c->o.dir_fd, PURGED_NAME, rq_bytes_text(line));
 }
 
@@ -88,6 +101,12 @@ static bool is_news(const purge *p, const purged *since) {
         return p->forgotten_us != 0 && p->forgotten_us != since->forgotten_us;
 }
 
+static bool has_lost_database(const purge *p) {
+        return p->purged_index != 0 && p->purged_index != p->done.purged_index;
+}
+
+bool purge_is_pending(const consensus *c) { return is_news(c->purge, &c->purge->done) || has_lost_database(c->purge); }
+
 /* A clock that was set back counts as well. */
 static uint64_t age_us(const purge *p) {
         const uint64_t wall_us = rq_clock_wall_us();
@@ -98,20 +117,21 @@ static bool is_due(const consensus *c) {
         const purge *p = c->purge;
         const uint64_t half_us = time_us_of(c) / 2,
                        every_us = c->o.config.witness && half_us > WITNESS_US ? WITNESS_US : half_us;
-        if (p->runs)
+        if (p->runs) /* further purged databases share the next run, so that each doesn't add a segment */
                 return is_news(p, &p->running);
-        return is_news(p, &p->done) || (every_us > 0 && age_us(p) >= every_us && !storage_is_blank(c->storage));
+        return purge_is_pending(c) || (every_us > 0 && age_us(p) >= every_us && !storage_is_blank(c->storage));
 }
 
 /* Whether a member that lacks the entries has to get a snapshot instead. Beside a witness, the writes that it lacks may
- * be on this node alone, and then they are to be in its log and in its database. */
+ * be on this node alone, and then they are to be in its log and in its database. A snapshot ends the member's
+ * histories, so only `history forget` is in a hurry. */
 static bool waits_no_more(const consensus *c, uint64_t now_us) {
         const purge *p = c->purge;
         const uint64_t time_us = c->o.config.history_us;
         return membership_witness(driver_membership(c->driver, NULL)) == NULL &&
                now_us - p->began_us >= (time_us < AWAY_US ? time_us : AWAY_US) &&
-               (is_news(p, &p->done) ||
-                (p->history && (p->done.wall_us <= clocks_cutoff_us(c, time_us) || now_us - p->began_us >= time_us)));
+               (is_news(p, &p->done) || (p->history && p->done.wall_us <= clocks_cutoff_us(c, time_us)) ||
+                ((p->history || has_lost_database(p)) && now_us - p->began_us >= time_us));
 }
 
 /* What was set aside may be the only copy, until this node follows a leader and has a database that fits. */
@@ -145,7 +165,7 @@ void purge_turn(consensus *c) {
                 if (!p->runs)
                         p->began_us = now_us;
                 p->runs = true;
-                p->running = (purged) { .wall_us = rq_clock_wall_us(), .forgotten_us = p->forgotten_us };
+                p->running = (purged) { rq_clock_wall_us(), p->forgotten_us, p->purged_index ?: p->done.purged_index };
                 storage_purge_begin(c->storage);
         }
         raft_index dropped = 0;
@@ -154,10 +174,13 @@ void purge_turn(consensus *c) {
         if (is_over) {
                 if (is_news(p, &p->done))
                         rq_log_notice("The log entries from before the history was erased are deleted");
+                if (p->running.purged_index != p->done.purged_index)
+                        rq_log_notice("The log entries of the databases purged up to index %" PRIu64 " are deleted",
+                                      p->running.purged_index);
                 p->runs = false;
                 p->done = p->running;
                 store(c, &p->done);
         }
-        if (delete_aside(c) || p->runs)
+        if (delete_aside(c) || p->runs || purge_is_pending(c))
                 p->due_us = now_us + BUSY_US;
 }

@@ -1,6 +1,6 @@
-/* Rids the folder of entries that have to go: after the past was forgotten, and twice within -history-time while the
- * cluster keeps a history. A purge lets the log go on in a file of zeros, and deletes each older segment as soon as
- * nobody needs it. Also deletes what was set aside. Decision 0103. */
+/* Erases entries from the directory: after `history forget` or the purge of a database, and twice within -history-time
+ * while the cluster keeps a history. A purge continues the log in a file of zeros, and deletes each older segment as
+ * soon as nobody needs it. Also deletes quarantined files. Decision 0103. */
 #ifndef RQ_CONSENSUS_PURGE_H
 #define RQ_CONSENSUS_PURGE_H
 
@@ -11,6 +11,10 @@ purge *purge_new(void); /* for free(); NULL: out of memory */
 
 /* What the store has said. */
 void purge_on_store(consensus *c, bool history, uint64_t forgotten_us);
+void purge_on_database_purged(consensus *c, uint64_t index);
+
+/* Whether this node's log may still have entries that the store has asked to erase. */
+bool purge_is_pending(const consensus *c);
 
 void purge_turn(consensus *c);
 uint64_t purge_deadline_us(const consensus *c);

@@ -32,7 +32,9 @@
 #include "node/origin.h"
 #include "node/safety.h"
 #include "probes.h"
+#include "purge.h"
 #include "share/report.h"
+#include "shipping.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
 #include "storage.h"
@@ -580,10 +582,36 @@ static json_t *resources_object(const consensus *c) {
         return o;
 }
 
+/* What keeps this node from erasing its log, or would. members: the section `nodes`. */
+static json_t *erasure_object(const consensus *c, const json_t *members) {
+        json_t *delays = json_array();
+        for (size_t i = 0; i < json_array_size(members); i++) {
+                const json_t *m = json_array_get(members, i);
+                const char *cause = !json_is_true(json_object_get(m, "reachable")) ? "absent_member"
+                                    : json_is_true(json_object_get(m, "witness"))  ? "witness" : NULL;
+                if (cause != NULL)
+                        (void) json_array_append_new(delays, json_pack("{s:s,s:O}", "cause", cause, "node",
+                                                                       json_object_get(m, "id")));
+        }
+        const struct { const char *cause; bool holds; } others[] = {
+                { "upgrade", driver_feature_level(c->driver) < CATALOG_RULES_0_6 },
+                { "snapshot", snapshot_sends_held(c->sends, 0) != UINT64_MAX },
+                { "disk_full", storage_is_full(c) },
+                { "blocked_database", c->store_blocked || c->store_damaged },
+                { "continuous_backup", shipping_held(c) != UINT64_MAX },
+                { "backups", c->backups->since_us != INT64_MIN },
+        };
+        for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+                if (others[i].holds)
+                        (void) json_array_append_new(delays, json_pack("{s:s}", "cause", others[i].cause));
+        return json_pack("{s:b,s:o}", "pending", purge_is_pending(c), "delays", delays);
+}
+
 rq_err status_document(consensus *c, const consensus_probe *probe, rq_buf *ret_document) {
         json_t *document = json_object();
         (void) json_object_set_new(document, "raft", raft_object(c));
         (void) json_object_set_new(document, "nodes", nodes(c, probe));
+        (void) json_object_set_new(document, "erasure", erasure_object(c, json_object_get(document, "nodes")));
         (void) json_object_set_new(document, "counters", counters_object(c));
         (void) json_object_set_new(document, "cluster", cluster_object(c));
         (void) json_object_set_new(document, "comparison", comparison_describe(c));

@@ -255,7 +255,7 @@ static const ipc_rule consensus_rules[] = {
         { IPC_TRANSFER_DONE, IPC_CONSENSUS, SMALL_BODY, 0, on_reply },
         { IPC_REMOVE_DONE, IPC_CONSENSUS, SMALL_BODY, 0, on_reply },
         { IPC_STATUS, IPC_CONSENSUS, 0, STATUS_BYTES_MAX, on_reply },
-        { IPC_TURN, IPC_CONSENSUS, SMALL_BODY, LOCK_MESSAGE_BYTES_MAX, on_word },
+        { IPC_TURN, IPC_CONSENSUS, SMALL_BODY, ROLL_MESSAGE_BYTES_MAX, on_word },
         { IPC_ALARMS, IPC_CONSENSUS, 0, 0, alarm_watch_on_ask },
         { IPC_JOIN_CHECK, IPC_CONSENSUS, SMALL_BODY, BASIC_AUTH_BYTES_MAX, join_users_on_check },
 };

@@ -15,6 +15,6 @@ target_link_libraries(rqsql PRIVATE rq_shell_parts)
 # rqctl: the same parts, for an administrator's tasks.
 add_executable(rqctl control/main.c control/access.c control/authority.c control/backup_all.c control/bench.c control/clock.c control/cluster_directory.c control/consistency.c control/copy_check.c control/credentials.c control/databases.c control/disk_use.c control/documents.c control/foreign_keys.c control/histogram.c control/history.c control/host.c control/install.c control/install_script.c control/load_access.c control/load_all.c control/member_settings.c control/mirror.c control/mirror_index.c control/new_cluster.c control/nodes.c control/passwords.c control/plot.c control/pod.c
                control/renewal.c control/renewal_files.c control/reply.c control/requests.c control/roles.c control/secure_cluster.c control/served_certificate.c control/ssh.c control/status.c control/undo.c control/undo_tables.c io/archive_file.c
-               control/database_urls.c control/migrate.c control/migration_files.c control/migration_job.c control/migration_script.c)
+               control/database_urls.c control/migrate.c control/migration_files.c control/migration_job.c control/migration_script.c control/offboarding.c control/owner_token.c control/usage.c)
 target_link_libraries(rqctl PRIVATE rq_shell_parts rq_archive rq_database rq_gzip rq_proto rq_users rq_validity PkgConfig::OPENSSL PkgConfig::ZLIB Threads::Threads m)
 install(TARGETS rqsql rqctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

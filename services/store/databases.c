@@ -80,11 +80,13 @@ static void on_broken(void *arg) {
 static database_options options_of_database(store *s) {
         transaction_limits limits = s->config.transactions;
         limits.budget = &s->transaction_budget;
+        history_budget_tick(&s->named_history.budget, &s->inventory, s->config.history_bytes_max);
         const int folder_fd = rq_service_folder_fd(s->service);
         return (database_options) {
                 .folder_fd = folder_fd,
                 .folder_path = rq_service_folder_path(s->service),
                 .run_dir_fd = rq_service_run_dir_fd(s->service),
+                .history_assured = &s->named_history.budget.assured,
                 .totals = &s->totals,
                 .files = s->config.files,
                 .applier = { .spill_dir_fd = folder_fd,

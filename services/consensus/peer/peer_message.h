@@ -27,7 +27,7 @@ enum {
         PEER_PING_BYTES       = 24,
         PEER_LAG_BYTES        = 16,
         PEER_TURN_BYTES       = 16,
-        PEER_TURN_WORD_MAX    = 64,
+        PEER_TURN_WORD_MAX    = 8 * 1024, /* 64 below OPERATOR_LEVEL */
         PEER_ALARMS_BYTES     = 24,
         PEER_ALARMS_MAX       = 8 * 1024,
         PEER_OLD_COPY_BYTES   = 24,

@@ -25,4 +25,4 @@ static void complete(exchange *ex) {
         lifecycle_start(ex, &order, catalog_respond_with_index);
 }
 
-const endpoint_functions concurrent_endpoint = { .complete = complete, .gone = lifecycle_gone };
+const endpoint_functions catalog_switch_endpoint = { .complete = complete, .gone = lifecycle_gone };

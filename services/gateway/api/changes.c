@@ -96,7 +96,7 @@ static void refuse(exchange *ex, refusal why, const char *text, uint64_t oldest)
         const int size = snprintf(line, sizeof line, "%s{\"error\":\"%s\",\"code\":\"%s\"%s}\n%s",
                                   is_event ? "event: error\ndata: " : "", text, why.code, where, is_event ? "\n" : "");
         const rq_bytes bytes = rq_bytes_of(line, (size_t) size);
-        tally_failure(ex);
+        tally_failure(ex, ERROR_UNCLASSIFIED);
         if (r->begun) {
                 end(ex, bytes);
                 return;

@@ -49,7 +49,7 @@ static void refuse_pragma(exchange *ex) {
         static const char pretty[] =
                 "{\n    \"results\": [],\n    \"error\": \"disallowed pragma\",\n    \"code\": \"SQLITE_AUTH\"\n}";
         const http_head head = { .status = 200, .error = ERROR_SQLITE_AUTH, .content_type = API_JSON };
-        tally_failure(ex);
+        tally_failure(ex, head.error);
         api_respond(ex, &head, rq_bytes_text(ex->params.pretty ? pretty : plain), (rq_bytes) {0});
 }
 

@@ -3,7 +3,7 @@
  *   GET    /databases                  lists them
  *   GET    /databases/NAME             describes one
  *   PUT    /databases/NAME             creates it, optionally with a user who is confined to it
- *   DELETE /databases/NAME             drops it
+ *   DELETE /databases/NAME             drops it, optionally with its owner
  *   POST   /databases/NAME/fork/NEW    copies it, optionally as of a point in time
  *   POST   /databases/NAME/undrop      restores a dropped one
  *   POST   /databases/NAME/purge       deletes the dropped ones of this name for good
@@ -11,11 +11,11 @@
  */
 #include <jansson.h>
 #include <stdio.h>
-#include <time.h>
 
 #include "access_text.h"
 #include "api/access_bodies.h"
 #include "api/access_documents.h"
+#include "api/management.h"
 #include "base/cleanup.h"
 #include "cluster/database_names.h"
 #include "cluster/lifecycle.h"
@@ -25,19 +25,10 @@
 #include "request/permit.h"
 
 #define OPERATION(name) RQ__CATALOG_CHANGE__OPERATION__##name
-#define COMMON_PARAMS "timeout", "pretty", "min_index", "key_timeout", "redirect", "retries"
 
 enum { PROBLEM_BYTES = PARAM_WARNING_BYTES };
 
 /* --- responses ------------------------------------------------------------------------ */
-
-static void put_time(json_t *object, const char *name, uint64_t us) {
-        const time_t seconds = (time_t) (us / 1000000);
-        struct tm fields;
-        char text[32];
-        if (us != 0 && gmtime_r(&seconds, &fields) != NULL && strftime(text, sizeof text, "%FT%TZ", &fields) > 0)
-                (void) json_object_set_new(object, name, json_string(text));
-}
 
 /* Lists only those that are on. */
 static json_t *with_switches(json_t *take_object, uint32_t switches) {
@@ -56,11 +47,11 @@ static json_t *describe(const exchange *ex, const catalog_entry *e) {
         const char *state = e->state == DATABASE_LIVE ? "live" : e->state == DATABASE_DROPPED ? "dropped" : "staged";
         json_t *object = json_pack("{s:s,s:I,s:s,s:I,s:I}", "name", e->name, "id", (json_int_t) e->number, "state",
                                    state, "bytes", (json_int_t) e->bytes, "size_limit", (json_int_t) e->size_limit);
-        put_time(object, "created", e->created_us);
+        management_put_time(object, "created", e->created_us);
         if (e->is_fork)
                 (void) json_object_set_new(object, "forked_from", json_integer((json_int_t) e->source));
-        put_time(object, "dropped", e->dropped_us);
-        put_time(object, "expires", catalog_entry_due_us(e, &ex->gw->node.clock));
+        management_put_time(object, "dropped", e->dropped_us);
+        management_put_time(object, "expires", catalog_entry_due_us(e, &ex->gw->node.clock));
         return with_switches(object, e->switches);
 }
 
@@ -93,6 +84,24 @@ static json_t *with_warnings(json_t *take_object, exchange *ex, const Rq__Catalo
                        ? take_object : document_set(take_object, "warnings", json_incref(warnings));
 }
 
+static json_t *names_of(const access_order *o, Rq__AccessOperation__Kind kind) {
+        json_t *names = json_array();
+        for (size_t i = 0; o != NULL && i < o->change.n_operations; i++)
+                if (o->change.operations[i]->kind == kind)
+                        names = document_append(names, json_string(o->change.operations[i]->name));
+        return names;
+}
+
+/* A repeated request doesn't know what the first one has removed. */
+static json_t *with_removed(json_t *take_object, exchange *ex, const Rq__CatalogResult *result) {
+        const lifecycle_order *order = lifecycle_order_of(ex);
+        if (!order->with_owner || result->repeated)
+                return take_object;
+        return document_set(take_object, "removed",
+                            json_pack("{s:o,s:o}", "users", names_of(order->owner, ACCESS_KIND(DROP_USER)), "roles",
+                                      names_of(order->owner, ACCESS_KIND(DROP_ROLE))));
+}
+
 static json_t *describe_result(exchange *ex, const Rq__CatalogResult *result) {
         const Rq__CatalogEntry *m = result->database;
         if (result->purged_number != 0)
@@ -105,36 +114,10 @@ static json_t *describe_result(exchange *ex, const Rq__CatalogResult *result) {
                             .expires_us = m->expires_us, .size_limit = m->size_limit, .bytes = m->bytes,
                             .switches = m->switches };
         (void) snprintf(e.name, sizeof e.name, "%s", m->name);
-        return with_warnings(describe(ex, &e), ex, result);
-}
-
-static void respond(exchange *ex, unsigned status, uint64_t index, json_t *take_document) {
-        RQ_CLEANUP(rq_freep) char *text = json_dumps(take_document, ex->params.pretty ? JSON_INDENT(4) : JSON_COMPACT);
-        char token[OPERATION_TOKEN_BYTES];
-        const http_head head = { .status = status, .error = ERROR_NONE, .content_type = API_JSON, .served_by = true,
-                                 .fields = operation_token(ex, index, token) };
-        json_decref(take_document);
-        if (text != NULL)
-                api_respond(ex, &head, rq_bytes_text(text), rq_bytes_text("\n"));
-        else
-                api_refuse(ex, 500, ERROR_OUTCOME_UNKNOWN, "out of memory: what the request did is not known");
+        return with_warnings(with_removed(describe(ex, &e), ex, result), ex, result);
 }
 
 /* --- checks --------------------------------------------------------------------------- */
-
-/* False: the request was refused. */
-static bool check_params(exchange *ex, const char *const *allowed) {
-        const char *other = params_find_other(&ex->params, allowed);
-        char problem[PROBLEM_BYTES];
-        if (ex->params.named.size > 0)
-                (void) snprintf(problem, sizeof problem, "this path belongs to no session: send it without one");
-        else if (other != NULL)
-                (void) snprintf(problem, sizeof problem, "this request does not take the parameter '%s'", other);
-        else if (!param_warnings_refuse(&ex->params, false, problem))
-                return true;
-        api_refuse_invalid(ex, problem);
-        return false;
-}
 
 static void refuse_path(exchange *ex) {
         api_refuse(ex, 404, ERROR_NOT_FOUND,
@@ -151,7 +134,7 @@ static read_level level_of(const exchange *ex) {
 
 static void read_catalog(exchange *ex, const char *name, catalog_read_done *done) {
         static const char *const allowed[] = { COMMON_PARAMS, "level", NULL };
-        if (check_params(ex, allowed))
+        if (management_check_params(ex, allowed))
                 catalog_read(ex, name, level_of(ex), done);
 }
 
@@ -186,7 +169,7 @@ static void on_listed(exchange *ex, const failure_answer *refusal, const databas
                                                           describe_for(ex, e)) == 0;
         }
         json_auto_t *document = json_pack("{s:o,s:o}", "databases", live, "dropped", others);
-        respond(ex, 200, catalog->index, is_whole ? json_incref(document) : NULL);
+        management_respond(ex, 200, catalog->index, is_whole ? json_incref(document) : NULL);
 }
 
 static void list(exchange *ex) {
@@ -201,7 +184,8 @@ static void on_found(exchange *ex, const failure_answer *refusal, const database
         if (refusal != NULL || (entry == NULL && !database_name_is_default(rq_bytes_text(name)))) {
                 api_refuse_failed(ex, refusal != NULL ? refusal : &missing);
         } else if (is_visible(ex, entry != NULL ? entry->number : DEFAULT_DATABASE, name)) {
-                respond(ex, 200, catalog->index, entry != NULL ? describe_for(ex, entry) : describe_default(catalog));
+                management_respond(ex, 200, catalog->index,
+                                   entry != NULL ? describe_for(ex, entry) : describe_default(catalog));
         } else {
                 const failure_answer denial = permit_deny(ex->identity, "any privilege in the database %s", name);
                 audit_denial(ex, rq_bytes_text(denial.text));
@@ -227,7 +211,7 @@ static void show(exchange *ex) {
 
 /* --- changes -------------------------------------------------------------------------- */
 
-enum { TAKES_ID = 1, TAKES_OWNER = 2 };
+enum { TAKES_ID = 1, TAKES_OWNER = 2, TAKES_WITH_OWNER = 4 };
 
 typedef struct action {
         unsigned method;
@@ -238,7 +222,7 @@ typedef struct action {
 
 static const action actions[] = {
         { METHOD_PUT, "", OPERATION(CREATE), TAKES_OWNER },
-        { METHOD_DELETE, "", OPERATION(DROP), TAKES_ID },
+        { METHOD_DELETE, "", OPERATION(DROP), TAKES_ID | TAKES_WITH_OWNER },
         { METHOD_POST, "/fork/", OPERATION(FORK), 0 },
         { METHOD_POST, "/undrop", OPERATION(UNDROP), TAKES_ID },
         { METHOD_POST, "/purge", OPERATION(PURGE), TAKES_ID },
@@ -280,6 +264,10 @@ static const char *read_member(const action *a, const char *name, const json_t *
         if (strcmp(name, "id") == 0 && (a->members & TAKES_ID) != 0) {
                 order->number = (uint64_t) number;
                 return number > 0 ? NULL : "must be an id that GET /databases lists";
+        }
+        if (strcmp(name, "with_owner") == 0 && (a->members & TAKES_WITH_OWNER) != 0) {
+                order->with_owner = json_is_true(value);
+                return json_is_boolean(value) ? NULL : "must be true or false";
         }
         if ((strcmp(name, "owner") == 0 || strcmp(name, "expires") == 0) && (a->members & TAKES_OWNER) != 0)
                 return NULL; /* for plan_owner() */
@@ -341,7 +329,7 @@ static void respond_to_change(exchange *ex, unsigned status, const failure_answe
         if (refusal != NULL)
                 api_refuse_failed(ex, refusal);
         else
-                respond(ex, status, ex->op->done_index, describe_result(ex, result));
+                management_respond(ex, status, ex->op->done_index, describe_result(ex, result));
 }
 
 /* The owner of a dropped database remains, because the database can be undropped. */
@@ -366,7 +354,8 @@ static void on_created(exchange *ex, const failure_answer *refusal, const Rq__Ca
         } else {
                 json_t *token = document_of_new_token(owner->change.operations[owner->change.n_operations - 1],
                                                       owner->token);
-                respond(ex, 201, ex->op->done_index, document_set(describe_result(ex, result), "owner", token));
+                management_respond(ex, 201, ex->op->done_index,
+                                   document_set(describe_result(ex, result), "owner", token));
         }
 }
 
@@ -396,7 +385,7 @@ static void change(exchange *ex) {
                 problem = DATABASE_NAME_RULE;
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);
-        else if (check_params(ex, forks ? allowed : allowed + 1) &&
+        else if (management_check_params(ex, forks ? allowed : allowed + 1) &&
                  (json_object_get(options, "owner") == NULL || plan_owner(ex, options, &order)))
                 lifecycle_start(ex, &order, forks || creates ? on_created : on_changed);
 }

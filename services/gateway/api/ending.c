@@ -19,7 +19,7 @@ void ending_refuse(exchange *ex, resource_id id, bool closes) {
         (void) share_refusal(ex, id, text);
         if (id != RESOURCE_CONNECTIONS) {
                 ex->gw->metrics.gateway.requests_refused_inflight++;
-                tally_failure(ex);
+                tally_failure(ex, ERROR_OVERLOADED);
         }
         exchange_free(ex);
         http_refuse_with(conn, head, text);

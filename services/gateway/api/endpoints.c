@@ -70,8 +70,12 @@
             MAY(ALL),                    DB(P(SCHEMA)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(foreign_keys_check,      "/db/foreign-keys/check", EXACT,  GET,                         \
             MAY(QUERY),                  DB(P(SELECT)),           TEXT, BODY_NONE, NOTHING)         \
-        ROW(concurrent,              "/db/concurrent",        EXACT,  PUT | DELETE,                 \
+        ROW(catalog_switch,          "/db/concurrent",        EXACT,  PUT | DELETE,                 \
             MAY(ALL),                    DB(P(SCHEMA)),           TEXT, 4096,      NOTHING)         \
+        ROW(catalog_switch,          "/db/read-only",         EXACT,  PUT | DELETE,                 \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, 4096,      NOTHING)         \
+        ROW(restore,                 "/db/restore",           EXACT,  POST,                         \
+            MAY(LOAD) | MAY(PAST),       DB(P(LOAD) | P(PAST)),   TEXT, 4096,      NOTHING)         \
         ROW(branch,                  "/db/branches",          EXACT,  POST,                         \
             MAY(BRANCH),                 DB(P(BRANCH)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(branch_list,             "/db/branches",          EXACT,  GET,                          \
@@ -124,6 +128,8 @@
             MAY(QUERY),                  ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(database_change,         "/databases/",           PREFIX, PUT | POST | DELETE,          \
             MAY(ALL),                    CLUSTER(ALL),            TEXT, 4096,      NOTHING)         \
+        ROW(usage,                   "/usage",                EXACT,  GET,                          \
+            MAY(QUERY) | MAY(STATUS),    ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(namespaces,              "/v1/namespaces/",       PREFIX, POST | DELETE,                \
             MAY(ALL),                    CLUSTER(ALL),            TEXT, 16384,     NOTHING)         \
         ROW(access_read,             "/access",               EXACT,  GET,                          \
@@ -290,9 +296,10 @@ static const struct {
         SCOPE(embedded_export, NODE),     SCOPE(database_list, CATALOG),
         SCOPE(database_show, CATALOG),    SCOPE(database_change, CATALOG),
         SCOPE(namespaces, CATALOG),       SCOPE(access_me, NODE),
-        SCOPE(concurrent, DATABASE),      SCOPE(branch_list, DATABASE),
+        SCOPE(catalog_switch, DATABASE),  SCOPE(branch_list, DATABASE),
         SCOPE(home, NODE),                SCOPE(console_bare, NODE),
         SCOPE(console, NODE),             SCOPE(console_rights, NODE),
+        SCOPE(restore, DATABASE),         SCOPE(usage, NODE),
 #undef SCOPE
 };
 
@@ -309,7 +316,8 @@ bool endpoint_only_reads(const endpoint *e) {
 
 bool endpoint_reads_past(const endpoint *e) {
         return e->functions == &query_endpoint || e->functions == &backup_endpoint ||
-               e->functions == &branch_endpoint || e->functions == &database_change_endpoint;
+               e->functions == &branch_endpoint || e->functions == &database_change_endpoint ||
+               e->functions == &restore_endpoint;
 }
 
 bool endpoint_takes_branch(const endpoint *e) {

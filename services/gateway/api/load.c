@@ -2,6 +2,8 @@
 #include "api/session_request.h"
 #include "cluster/leader_wait.h"
 #include "cluster/loads.h"
+#include "cluster/operation.h"
+#include "feature_levels.h"
 #include "request/endpoint.h"
 
 /* Begins a load, or sends its client to the leader. A client that waits for a leader has sent no
@@ -21,6 +23,8 @@ static void begin_or_redirect(exchange *ex) {
 
 static void begin(exchange *ex) {
         ex->gw->metrics.http.loads++;
+        ex->op->ignores_read_only = ex->params.force && rq_permissions_cover(ex->may, RQ_MAY_ALL) &&
+                                    ex->gw->node.feature_level >= OPERATOR_LEVEL;
         /* It would write to a permanent table instead of a temporary one, and ROLLBACK would not undo it. */
         if (session_request_has_private_state(ex))
                 api_refuse_invalid(ex,

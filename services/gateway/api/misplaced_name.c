@@ -9,7 +9,7 @@
 
 extern const endpoint_functions load_endpoint, boot_endpoint, undo_endpoint, undo_look_endpoint, forget_endpoint,
         history_endpoint, pages_endpoint, changes_switch_endpoint, foreign_keys_endpoint, foreign_keys_switch_endpoint,
-        foreign_keys_check_endpoint, stats_reset_endpoint, concurrent_endpoint;
+        foreign_keys_check_endpoint, stats_reset_endpoint, catalog_switch_endpoint, restore_endpoint;
 
 /* These replace, copy or configure a whole database, so a mistyped name is refused too. */
 static bool is_administrative(const endpoint *e) {
@@ -17,7 +17,7 @@ static bool is_administrative(const endpoint *e) {
                 &load_endpoint, &boot_endpoint, &undo_endpoint, &undo_look_endpoint, &forget_endpoint,
                 &history_endpoint, &backup_endpoint, &pages_endpoint, &changes_switch_endpoint, &foreign_keys_endpoint,
                 &foreign_keys_switch_endpoint, &foreign_keys_check_endpoint, &stats_reset_endpoint,
-                &concurrent_endpoint,
+                &catalog_switch_endpoint, &restore_endpoint,
         };
         for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
                 if (e->functions == all[i])

@@ -47,7 +47,7 @@ static void finish_failed(exchange *ex, const failure_answer *answer) {
                 api_answer_empty(ex, 204);
                 return;
         }
-        tally_failure(ex);
+        tally_failure(ex, answer->error);
         if (answer->server_error)
                 exchange_log_error(ex, answer->text);
         if (answer->status == 504 && operation_is_write(ex))
@@ -340,7 +340,7 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
                 return;
         }
         if (result->status.error != ERROR_NONE) {
-                tally_failure(ex);
+                tally_failure(ex, result->status.error);
                 if (ex->identity != NULL)
                         audit_denied_statements(ex, piece);
         }
@@ -647,8 +647,10 @@ static bool takes_database_time(const exchange *ex) {
 }
 
 static void on_exchange_end(exchange *ex) {
-        if (takes_database_time(ex))
+        if (takes_database_time(ex)) {
                 ex->tally.ns = (now_us() - ex->op->trip.first_sent_us) * 1000;
+                ex->tally.writes |= operation_is_write(ex);
+        }
         tally_settle(ex);
         writers_end_write(ex);
         size_trials_leave(ex);

@@ -82,6 +82,7 @@ static void hand_over(exchange *ex, const result_header *result, rq_bytes piece)
         ex->state = EX_STREAMING;
         ex->op->trip.credit_due += piece.size;
         exchange_set_deadline(ex, exchange_timeout_us(ex));
+        ex->op->done_index = result->index;
         ex->op->on_chunk(ex, piece, result->last);
 }
 

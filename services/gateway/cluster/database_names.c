@@ -26,6 +26,7 @@ struct database_names {
         size_t present_count;
         uint64_t present_index;                 /* as of this entry; 0: not known */
         uint64_t drop_index;                    /* of the last announcement that changed one of them */
+        bool default_is_read_only;
         bool has_caught_up; /* the store has, at some time */
 };
 
@@ -60,6 +61,7 @@ static void take_concurrent(database_names *names, const Rq__AccessState *state)
         if (names->has_caught_up && !is_current)
                 return;
         names->has_caught_up = is_current;
+        names->default_is_read_only = state->default_is_read_only;
         names->concurrent_count = 0;
         for (size_t i = 0; i < state->n_concurrent && i <= DATABASES_MAX; i++)
                 names->concurrent[names->concurrent_count++] = state->concurrent[i];
@@ -73,6 +75,10 @@ static int compare_numbers(const void *a, const void *b) {
 bool database_is_concurrent(const gateway *gw, uint64_t database) {
         const database_names *names = gw->names;
         return bsearch(&database, names->concurrent, names->concurrent_count, sizeof database, compare_numbers) != NULL;
+}
+
+bool database_is_read_only(const exchange *ex) {
+        return ex->params.database == DEFAULT_DATABASE ? ex->gw->names->default_is_read_only : ex->op->is_read_only;
 }
 
 bool database_is_dropped(const gateway *gw, uint64_t database) {
@@ -152,6 +158,7 @@ static void on_confirmed(exchange *ex, const failure_answer *refusal, const data
                 ex->params.database = entry->number;
                 ex->op->size_limit = entry->size_limit;
                 ex->op->is_above_limit = entry->size_limit != 0 && entry->bytes > entry->size_limit;
+                ex->op->is_read_only = (entry->switches & setting_bit(DB_SETTING_READ_ONLY)) != 0;
                 ex->op->lost_name_index = entry->lost_name_index;
                 ex->op->took_name_index = entry->took_name_index;
                 remember(ex->gw->names, name, entry->number);

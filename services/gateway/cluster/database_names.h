@@ -22,6 +22,9 @@ rq_bytes database_names_announced(const database_names *names);
  * that took a change knows it before it responds; others, once they have its entry. */
 bool database_is_concurrent(const gateway *gw, uint64_t database);
 
+/* For a request whose name was confirmed. Of the default database: as last announced. */
+bool database_is_read_only(const exchange *ex);
+
 /* Whether this node's store has announced that the database of this number is dropped or purged. */
 bool database_is_dropped(const gateway *gw, uint64_t database);
 

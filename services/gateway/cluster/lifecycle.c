@@ -1,7 +1,7 @@
 /* Most orders are one entry. A fork first looks at its source and at the disk.
  *
- * A fork of a past state cannot be an entry, because each node's history differs. This node creates a staged database,
- * loads an export of that state into it, and publishes it. A failure purges the staged database. */
+ * A fork of a past state creates a staged database, copies that state into it, and publishes it. A failure purges the
+ * staged database. */
 #include "cluster/lifecycle.h"
 
 #include <stdio.h>
@@ -10,15 +10,15 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/keyed_hash.h"
+#include "cluster/access_refresh.h"
 #include "cluster/backend.h"
-#include "cluster/backend_results.h"
 #include "cluster/documents.h"
 #include "cluster/idempotency.h"
-#include "cluster/loads.h"
+#include "cluster/owner_removal.h"
+#include "cluster/past_copy.h"
 #include "request/answers.h"
 
 enum { SPARE_BYTES = 64 * 1024 * 1024 }; /* must stay free after a fork */
-#define COPY_PATIENCE_US (UINT64_C(3600) * 1000 * 1000) /* for each chunk of the export */
 #define NOT_FORKED "nothing was forked"
 
 typedef struct job {
@@ -27,12 +27,13 @@ typedef struct job {
         uint64_t key;
         uint64_t source, source_bytes;
         uint64_t staged;    /* the number of the database to purge if the request ends; 0: none */
-        exchange *export;   /* reads the past state; NULL: nothing does */
+        past_copy copy;
         bool has_purged;
+        unsigned plan_count; /* of the owner's removal */
 } job;
 
 typedef struct own_state {
-        load_request load;
+        past_copy_request copying;
         job *job;
 } own_state;
 
@@ -60,7 +61,7 @@ static Rq__CatalogChange ordered_change(job *j, Rq__CatalogChange__Operation wha
         change.is_namespace = j->order.is_namespace;
         catalog_change_put_settings(&change, &j->order.settings);
         change.key = j->key;
-        if (j->order.owner != NULL) {
+        if (j->order.owner != NULL && j->order.owner->change.n_operations > 0) {
                 change.access = &j->order.owner->change;
                 change.access->key = j->key;
         }
@@ -90,59 +91,13 @@ static void publish(exchange *ex) {
         catalog_change(ex, &change, on_published);
 }
 
-/* The client's exchange ends its export when it ends. */
-static exchange *client_of(exchange *export) { return *(exchange **) exchange_own(export); }
-
-static void on_chunk(exchange *export, rq_bytes chunk, bool is_last) {
-        exchange *ex = client_of(export);
-        const rq_err r = load_fed(ex, chunk);
-        if (is_last)
-                exchange_free(RQ_TAKE(job_of(ex)->export, NULL));
-        if (r < 0)
-                load_fail(ex, 503, ERROR_OVERLOADED, NOT_FORKED ": out of memory");
-        else
-                load_go_on(ex, is_last ? LOAD_COMPLETE : LOAD_MORE);
-}
-
-static void on_export_failed(exchange *export, unsigned status, rq_bytes why) {
-        exchange *ex = client_of(export);
-        const error_code error = export->op->error;
-        char text[FAILURE_TEXT_BYTES];
-        (void) snprintf(text, sizeof text, NOT_FORKED ": %.*s", (int) why.size, (const char *) why.data);
-        exchange_free(RQ_TAKE(job_of(ex)->export, NULL));
-        load_fail(ex, status, error, text);
-}
-
-static void feed(exchange *ex) {
-        exchange *export = job_of(ex)->export;
-        if (export != NULL)
-                backend_give_credit(export);
-}
-
 static void copy_past(exchange *ex) {
-        gateway *gw = ex->gw;
         job *j = job_of(ex);
-        const uint64_t id = ex->id;
-        Rq__Backup backup = RQ__BACKUP__INIT;
-        backup.format = RQ__BACKUP__FORMAT__BINARY;
-        backup.without_records = true;
-        exchange *export = j->export = exchange_open_internal(gw, COPY_PATIENCE_US);
-        if (export == NULL || message_put_export(&export->op->more, RQ__EXPORT__CONTENT_BACKUP, &backup.base) < 0) {
-                refuse(ex, 503, ERROR_OVERLOADED, rq_bytes_text(FAILURE_BUSY_TEXT));
-                return;
-        }
-        *(exchange **) exchange_own(export) = ex;
-        export->params = (params) { .database = j->source, .has_as_of = true, .as_of_index = j->order.as_of_index,
-                                    .as_of_us = j->order.as_of_us };
-        export->op->kind = EXCHANGE_OWN;
-        export->op->is_file = true;
-        export->op->on_chunk = on_chunk;
-        operation_read_committed(export->op, READ_LINEARIZABLE);
+        j->copy = (past_copy) { .source = j->source, .as_of_index = j->order.as_of_index, .as_of_us = j->order.as_of_us,
+                                .without_records = true, .demands = PAST_COPY_EXACT, .nothing_done = NOT_FORKED };
         ex->params.database = j->staged;
         ex->op->size_limit = settings_get(&j->order.settings, DB_SETTING_SIZE_LIMIT);
-        load_begin_fed_file(ex, feed, NOT_FORKED, publish);
-        if (exchange_find(&gw->exchanges, id) != NULL)
-                backend_start_call(export, on_export_failed);
+        past_copy_start(ex, &j->copy, publish);
 }
 
 static void stage(exchange *ex);
@@ -263,12 +218,56 @@ static void on_catalog_read(exchange *ex, const failure_answer *refusal, const d
         }
 }
 
+/* --- a drop with the owner ----------------------------------------------------------- */
+
+static void on_users_known(exchange *ex, const failure_answer *refusal);
+
+static void on_dropped(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
+        enum { PLANS_MAX = 64 };
+        job *j = job_of(ex);
+        if (refusal != NULL && refusal->error == ERROR_TRANSACTION_CONFLICT && ++j->plan_count < PLANS_MAX)
+                access_refresh(ex, false, on_users_known);
+        else
+                j->done(ex, refusal, result);
+}
+
+static void on_users_known(exchange *ex, const failure_answer *refusal) {
+        job *j = job_of(ex);
+        if (refusal != NULL) {
+                j->done(ex, refusal, NULL);
+                return;
+        }
+        (void) access_order_free(j->order.owner);
+        j->order.owner = access_order_new(ex);
+        if (j->order.owner != NULL)
+                owner_removal_plan(ex->gw->access_copy.catalog, j->source, j->order.owner);
+        if (j->order.owner == NULL || access_order_failed(j->order.owner)) {
+                refuse(ex, 503, ERROR_OVERLOADED, rq_bytes_text(FAILURE_BUSY_TEXT));
+                return;
+        }
+        const Rq__CatalogChange change = ordered_change(j, j->order.operation);
+        catalog_change(ex, &change, on_dropped);
+}
+
+/* Without such a database, the entry is refused, or finds an earlier attempt with its key. */
+static void on_owned_found(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        job *j = job_of(ex);
+        const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, j->order.name.text) : NULL;
+        if (refusal != NULL) {
+                j->done(ex, refusal, NULL);
+        } else if (entry == NULL) {
+                propose(ex);
+        } else {
+                j->source = entry->number;
+                access_refresh(ex, true, on_users_known);
+        }
+}
+
 /* --- the request --------------------------------------------------------------------- */
 
 static void on_free(exchange *ex) {
         job *j = job_of(ex);
-        if (j->export != NULL)
-                backend_on_gone(j->export);
+        past_copy_end(&j->copy);
         if (j->staged != 0 && !ex->gw->stopping) {
                 const Rq__CatalogChange change = change_of(j, RQ__CATALOG_CHANGE__OPERATION__PURGE, j->staged);
                 catalog_change_detached(ex->gw, &change);
@@ -286,11 +285,12 @@ static uint64_t key_of(const exchange *ex, rq_bytes key) {
 static bool check_level(exchange *ex) {
         const Rq__CatalogChange change = ordered_change(job_of(ex), job_of(ex)->order.operation);
         const node_view *node = &ex->gw->node;
-        const uint32_t level = setting_level(change.switches_on | change.switches_off);
+        const uint32_t level = job_of(ex)->order.with_owner ? CATALOG_RULES_0_6
+                                                            : setting_level(change.switches_on | change.switches_off);
         char text[FAILURE_TEXT_BYTES];
         if (!node->known || node->feature_level >= level)
                 return true;
-        (void) snprintf(text, sizeof text, "nothing was done: this setting needs feature level %u, and the cluster has "
+        (void) snprintf(text, sizeof text, "nothing was done: this request needs feature level %u, and the cluster has "
                         "%u. Upgrade all members first", level, node->feature_level);
         refuse(ex, 409, ERROR_UPGRADE_PENDING, rq_bytes_text(text));
         return false;
@@ -317,6 +317,8 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
                 done(ex, idempotency_refusal(ERROR_DEADLINE_PASSED), NULL);
         else if (order->operation == RQ__CATALOG_CHANGE__OPERATION__FORK)
                 catalog_read(ex, "", READ_LINEARIZABLE, on_catalog_read);
+        else if (order->with_owner)
+                catalog_read(ex, order->name.text, READ_LINEARIZABLE, on_owned_found);
         else
                 propose(ex);
 }
@@ -326,7 +328,7 @@ uint64_t lifecycle_source_of(exchange *ex) { return job_of(ex)->source; }
 const lifecycle_order *lifecycle_order_of(exchange *ex) { return &job_of(ex)->order; }
 
 void lifecycle_gone(exchange *ex) {
-        if (((const own_state *) exchange_own(ex))->load.load != NULL)
+        if (((const own_state *) exchange_own(ex))->copying.load.load != NULL)
                 load_gone(ex);
         else
                 backend_on_gone(ex);

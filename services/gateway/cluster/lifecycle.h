@@ -13,6 +13,7 @@ typedef struct lifecycle_order {
         uint64_t number;                /* as in CatalogChange */
         uint64_t as_of_index, as_of_us; /* of a fork; both 0: the current state */
         access_order *owner;            /* of CREATE: applied in the same entry, or NULL. lifecycle_start() takes it */
+        bool with_owner;                /* of DROP: `owner` becomes their removal (owner_removal.h) */
 } lifecycle_order;
 
 /* Takes exchange_own() and ex->on_free. The request's Idempotency-Key applies. done responds to the client, except that

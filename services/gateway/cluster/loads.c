@@ -70,6 +70,7 @@ struct load {
         bool is_checked_there;
         uint32_t ask_ms;      /* until it is asked again */
         bool last_sent, aborting;
+        bool ignores_read_only;
         rq_buf data, flying;  /* not sent yet; sent */
         uint64_t database;
         load_limit limit;
@@ -152,7 +153,7 @@ static void answer_text(load *l, unsigned status, error_code error, const char *
         const bool may_retry = status == 503;
         if (l->client == NULL)
                 return;
-        tally_failure(l->client);
+        tally_failure(l->client, error);
         http_refuse_with(leave_client(l), (http_head) { .status = status, .error = error, .retry_after_s = may_retry },
                          text);
 }
@@ -188,7 +189,7 @@ static void answer_results(load *l, rq_bytes results) {
         n += warnings_json(l->client, tail + n);
         tail[n++] = '}';
         if (results.size >= strlen(failed) && memcmp(results.data, failed, strlen(failed)) == 0) {
-                tally_failure(l->client);
+                tally_failure(l->client, ERROR_UNCLASSIFIED);
                 audit_failure(l->client->conn);
         }
         http_conn *conn = leave_client(l);
@@ -252,6 +253,7 @@ static rq_err send_chunk(exchange *chunk, ipc_link *link, uint64_t timeout_us) {
         if (!l->aborting) {
                 message.data = rq_buf_bytes(&l->flying);
                 message.chunk.last = l->last_sent;
+                message.chunk.ignores_read_only = l->ignores_read_only;
                 message.chunk.principal = permit_rights(chunk);
                 if (l->number == 0 || l->last_sent)
                         message.chunk.key = rq_buf_bytes(&l->key);
@@ -363,6 +365,8 @@ static void on_answer(load *l, char kind, error_code error, rq_bytes rest) {
         l->last_sent = true; /* the store has given it up by itself */
         if (kind == LOAD_REFUSED)
                 fail(l, 503, ERROR_LOAD_ABORTED, text);
+        else if (error == ERROR_READ_ONLY)
+                fail(l, 409, error, text);
         else
                 fail(l, 400, error != ERROR_NONE ? error : ERROR_INVALID_REQUEST, text);
 }
@@ -406,6 +410,8 @@ static void on_sent(exchange *ex, unsigned status, rq_bytes result) {
                 return;
         }
         l->number++;
+        if (l->client != NULL)
+                l->client->op->done_index = index;
         if (l->asks && answer.size > 0 && answer.data[0] == LOAD_IS_CHECKED) {
                 ask_later(l);
                 return;
@@ -747,6 +753,8 @@ static load *new_load(exchange *ex, bool is_boot, load_feed feed) {
         rq_uuid group = rq_uuid_random();
         l->client = ex;
         l->database = ex->params.database;
+        l->ignores_read_only = ex->op->ignores_read_only;
+        tally_write(ex);
         l->limit = (load_limit) { .limit_bytes = ex->op->size_limit, .is_exceeded = ex->op->is_above_limit };
         l->group = rq_get_u64(group.bytes);
         l->user = ex->op->key_use.user;

@@ -29,7 +29,7 @@ typedef void (*load_feed)(exchange *ex);
  * which error messages begin. */
 void load_begin_fed(exchange *ex, rq_bytes begin, load_feed feed, const char *nothing_done);
 /* The same for a database file. If it is loaded, on_loaded is called in place of a response. The request's
- * Idempotency-Key is not the load's. */
+ * Idempotency-Key is not the load's. op->done_index is then the entry that replaced the database. */
 void load_begin_fed_file(exchange *ex, load_feed feed, const char *nothing_done, void (*on_loaded)(exchange *ex));
 rq_err load_fed(exchange *ex, rq_bytes data); /* copied. Errors: RQ_ENOMEM */
 /* What the whole load adds to the database, for its size limit. */

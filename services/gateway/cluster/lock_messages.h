@@ -25,7 +25,7 @@ typedef enum lock_message_type {
         LOCK_GRANT      = 6,
         LOCK_LOCAL_ONLY = 7,  /* some member knows no write lock, so it covers only the receiver's own writes */
         LOCK_RECALL     = 13, /* others wait, so don't keep it between transactions; since version 0.6 */
-        /* 10 and 11 belong to roll_call.c. */
+        /* 10, 11, 16 and 17 belong to roll_call.c. */
 } lock_message_type;
 
 /* Encoded as the type, the transaction and, unless it is 0, the number of the database. */
@@ -33,7 +33,6 @@ typedef struct lock_message { lock_message_type type; rq_uuid transaction; uint6
 
 enum {
         LOCK_MESSAGE_BYTES     = 1 + RQ_UUID_BYTES, /* without a database */
-        LOCK_MESSAGE_BYTES_MAX = 64,                /* of a later version; consensus relays no more */
         LOCK_TICK_MS           = 200,
 };
 

@@ -65,6 +65,7 @@ struct operation {
         bool as_query;          /* it is /db/query of a session, or a call for that */
         bool in_read_transaction; /* it may not write because of BEGIN TRANSACTION READONLY */
         bool changes_no_rows;   /* its write cannot conflict with a transaction, so it ignores the write lock */
+        bool ignores_read_only; /* of a load */
         bool awaits_restore;    /* the gateway reads for a client, so the read is held too (restore_wait.h) */
         bool ignores_restore;   /* of that client: it is not */
         bool needs_committed;   /* its read must also see committed writes that no node has finished yet */
@@ -87,6 +88,7 @@ struct operation {
         /* Starts it again when its database's name has got another number. NULL: it is only sent again. */
         void (*restart)(exchange *ex);
         uint64_t size_limit;    /* of its database, if the catalog was read for this request; 0: none */
+        bool is_read_only;      /* likewise */
         uint64_t lost_name_index, took_name_index; /* likewise, as in CatalogEntry */
 
         exchange *call;         /* the slot of its latest call (session/calls.h), which may have been reused since */

@@ -13,6 +13,7 @@
 #include "cluster/backend.h"
 #include "cluster/backend_messages.h"
 #include "cluster/catalog_requests.h"
+#include "cluster/database_names.h"
 #include "cluster/leader_wait.h"
 #include "cluster/size_trials.h"
 #include "json/json_seconds.h"
@@ -305,7 +306,7 @@ static void count_failure(const queue_state *q, const queued_write *w) {
         exchange *waiter = waiter_of(q->gw, w);
         const identity *who = w->identity;
         if (waiter != NULL)
-                tally_failure(waiter);
+                tally_failure(waiter, ERROR_UNCLASSIFIED);
         else if (d != NULL)
                 usage_add(d, who != NULL ? rq_bytes_of(who->name, who->name_size) : (rq_bytes) {0},
                           &(usage_counts) { .errors = 1 });
@@ -721,6 +722,11 @@ void queue_accept(exchange *ex) {
                 api_refuse_failed(ex, &refusal);
                 return;
         }
+        if (database_is_read_only(ex) && ex->op->statement_count > 0) { /* the store exempts queued writes */
+                api_refuse(ex, 409, ERROR_READ_ONLY, "nothing was done: " READ_ONLY_TEXT);
+                return;
+        }
+        tally_write(ex);
         ex->op->is_above_limit = ex->op->is_above_limit && may_grow(rq_buf_bytes(&ex->op->statements));
         ex->params.transaction |= gw->config->queue_tx;
         queue_state *q = find_or_add(gw, ex->params.database);

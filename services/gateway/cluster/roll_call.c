@@ -6,10 +6,15 @@
 #include "base/keyed_hash.h"
 #include "cluster/documents.h"
 #include "consensus.pb-c.h"
+#include "feature_levels.h"
 
-/* A message:  0 u8 ROLL_CALL or ROLL_REPLY   8 u64 id of the asking exchange
- * A reply:    1 u8 has_admin   4 u32 everybody   16 u64 enforced index   24 u64 hash of the node id */
-enum { ROLL_CALL = 10, ROLL_REPLY = 11 };
+/* A message:    0 u8 type   8 u64 id of the asking exchange
+ * ROLL_REPLY:   1 u8 has_admin   4 u32 everybody   16 u64 enforced index   24 u64 hash of the node id
+ * USAGE_CALL:   16 u64 first database   24 u64 last database
+ * USAGE_REPLY:  16 u64 that first database   24 u64 hash of the node id   32 u64 the next one to ask for; 0: none
+ *               40 u64 start of the gateway   48 rows */
+enum { ROLL_CALL = 10, ROLL_REPLY = 11, USAGE_CALL = 16, USAGE_REPLY = 17 };
+enum { USAGE_HEAD_BYTES = 48 };
 enum { MESSAGE_BYTES = 32, ADDRESS_BYTES_MAX = 64, PAUSE_FIRST_US = 2000, PAUSE_MAX_US = 200000 };
 
 /* Consensus acknowledges under this id. 0 and small numbers belong to the write lock. */
@@ -23,10 +28,10 @@ typedef struct call {
         roll_question question;
         roll_member *members;
         uint32_t count, pause_us;
-        rq_timer *repeat;
+        rq_timer repeat;
 } call;
 
-_Static_assert(sizeof(call) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
+static call *own_call(exchange *ex) { return *(call **) exchange_own(ex); }
 
 static void on_client_late(exchange *client) { exchange_hold(client, client->wait, CLIENT_MARGIN_US); }
 static const exchange_wait for_call = { .on_deadline = on_client_late };
@@ -34,7 +39,7 @@ static const exchange_wait for_call = { .on_deadline = on_client_late };
 static uint64_t hash_of(const char *node_id) { return rq_keyed_hash(&(rq_hash_key) {0}, rq_bytes_text(node_id)).low; }
 
 /* member: 0 for all. */
-static void send_message(gateway *gw, uint64_t member, const uint8_t message[static MESSAGE_BYTES]) {
+static void send_message(gateway *gw, uint64_t member, const uint8_t *message, size_t size) {
         ipc_link *link = ipc_connector_link(gw->consensus);
         uint8_t body[ADDRESS_BYTES_MAX];
         Rq__Turn to = RQ__TURN__INIT;
@@ -42,21 +47,26 @@ static void send_message(gateway *gw, uint64_t member, const uint8_t message[sta
         to.member = member;
         if (link != NULL)
                 (void) ipc_link_send(link, IPC_TURN, FRAME_ID, rq_bytes_of(body, rq__turn__pack(&to, body)),
-                                     rq_bytes_of(message, MESSAGE_BYTES));
+                                     rq_bytes_of(message, size));
 }
 
 static void on_free(exchange *ex) {
-        call *c = exchange_own(ex);
-        if (c->repeat != NULL)
-                rq_timer_done(c->repeat);
-        free(c->repeat);
+        call *c = own_call(ex);
+        rq_timer_done(&c->repeat);
         free(c->members);
+        free(c);
+}
+
+/* NULL: it is gone. */
+static exchange *client_of(exchange *ex) {
+        exchange *client = exchange_find(&ex->gw->exchanges, own_call(ex)->client_id);
+        return client != NULL && exchange_waits_for(client, &for_call) ? client : NULL;
 }
 
 static void finish(exchange *ex) {
-        const call *c = exchange_own(ex);
-        exchange *client = exchange_find(&ex->gw->exchanges, c->client_id);
-        if (client != NULL && exchange_waits_for(client, &for_call)) {
+        const call *c = own_call(ex);
+        exchange *client = client_of(ex);
+        if (client != NULL) {
                 exchange_end_wait(client);
                 c->done(client, &(roll) { .members = c->members, .count = c->count });
         }
@@ -65,22 +75,28 @@ static void finish(exchange *ex) {
 
 static const exchange_wait for_replies = { .on_deadline = finish };
 
+static void send_question(exchange *ex, uint64_t member, uint64_t first_database) {
+        const roll_question *q = &own_call(ex)->question;
+        uint8_t message[MESSAGE_BYTES] = { q->on_usage != NULL ? USAGE_CALL : ROLL_CALL };
+        rq_put_u64(message + 8, ex->id);
+        rq_put_u64(message + 16, first_database);
+        rq_put_u64(message + 24, q->last_database);
+        send_message(ex->gw, member, message, sizeof message);
+}
+
 static void ask(void *arg) {
         exchange *ex = arg;
-        call *c = exchange_own(ex);
-        uint8_t message[MESSAGE_BYTES] = { ROLL_CALL };
-        rq_put_u64(message + 8, ex->id);
-        send_message(ex->gw, 0, message);
-        rq_timer_set(c->repeat, c->pause_us);
+        call *c = own_call(ex);
+        send_question(ex, 0, c->question.first_database);
+        rq_timer_set(&c->repeat, c->pause_us);
         c->pause_us = c->pause_us < PAUSE_MAX_US / 2 ? 2 * c->pause_us : PAUSE_MAX_US;
 }
 
 static void on_members_known(exchange *ex) {
-        call *c = exchange_own(ex);
+        call *c = own_call(ex);
         const json_t *nodes = json_object_get(documents_of(ex, DOCUMENT_OF_CONSENSUS), "nodes");
         c->members = calloc(json_array_size(nodes) + 1, sizeof *c->members);
-        c->repeat = calloc(1, sizeof *c->repeat);
-        if (c->members == NULL || c->repeat == NULL || rq_timer_init(c->repeat, ex->gw->loop, ask, ex) < 0) {
+        if (c->members == NULL || rq_timer_init(&c->repeat, ex->gw->loop, ask, ex) < 0) {
                 finish(ex);
                 return;
         }
@@ -92,6 +108,7 @@ static void on_members_known(exchange *ex) {
                 roll_member *m = &c->members[c->count++];
                 (void) snprintf(m->id, sizeof m->id, "%s", id);
                 m->is_reachable = json_is_true(json_object_get(node, "reachable"));
+                m->next_database = c->question.first_database;
         }
         if (c->count == 0) {
                 finish(ex);
@@ -102,13 +119,16 @@ static void on_members_known(exchange *ex) {
 }
 
 void roll_call_start(exchange *client, roll_question question, roll_call_done *done) {
-        exchange *ex = exchange_open_internal(client->gw, STATUS_WAIT_MS * 1000);
+        call *c = malloc(sizeof *c);
+        exchange *ex = c != NULL ? exchange_open_internal(client->gw, STATUS_WAIT_MS * 1000) : NULL;
         if (ex == NULL) {
+                free(c);
                 done(client, &(roll) {0});
                 return;
         }
-        *(call *) exchange_own(ex) = (call) { .client_id = client->id, .done = done, .question = question,
-                                              .pause_us = PAUSE_FIRST_US };
+        *c = (call) { .client_id = client->id, .done = done, .question = question,
+                      .pause_us = question.on_usage != NULL ? PAUSE_MAX_US : PAUSE_FIRST_US };
+        *(call **) exchange_own(ex) = c;
         ex->on_free = on_free;
         exchange_hold(client, &for_call, question.wait_us + CLIENT_MARGIN_US);
         documents_ask(ex, DOCUMENT_OF_CONSENSUS, on_members_known);
@@ -120,21 +140,61 @@ static void reply(gateway *gw, uint64_t member, const uint8_t *question) {
         memcpy(message + 8, question + 8, 8);
         rq_put_u64(message + 16, access_copy_enforced_index(&gw->access_copy));
         rq_put_u64(message + 24, hash_of(gw->node.node_id));
-        send_message(gw, member, message);
+        send_message(gw, member, message, sizeof message);
 }
 
-static void take_reply(gateway *gw, const uint8_t *message) {
-        exchange *ex = exchange_find(&gw->exchanges, rq_get_u64(message + 8));
+static void reply_usage(gateway *gw, uint64_t member, const uint8_t *question) {
+        uint8_t message[ROLL_MESSAGE_BYTES_MAX] = { USAGE_REPLY };
+        uint64_t next = rq_get_u64(question + 16);
+        const size_t size = usage_write_rows(&gw->usage, &next, rq_get_u64(question + 24), message + USAGE_HEAD_BYTES,
+                                             sizeof message - USAGE_HEAD_BYTES);
+        memcpy(message + 8, question + 8, 16);
+        rq_put_u64(message + 24, hash_of(gw->node.node_id));
+        rq_put_u64(message + 32, next);
+        rq_put_u64(message + 40, gw->started_wall_us);
+        if (size != SIZE_MAX && gw->node.feature_level >= OPERATOR_LEVEL)
+                send_message(gw, member, message, USAGE_HEAD_BYTES + size);
+}
+
+static void take_access(const call *c, roll_member *m, const uint8_t *message) {
+        m->has_admin = message[1] != 0;
+        m->everybody = rq_get_u32(message + 4);
+        m->is_confirmed |= rq_get_u64(message + 16) >= c->question.index;
+}
+
+/* Each new page asks for the next. So does a repeat of the first page, in case a later message was lost. */
+static void take_usage(exchange *ex, roll_member *m, uint64_t member, rq_bytes message) {
+        const roll_question *q = &own_call(ex)->question;
+        const uint64_t first = rq_get_u64(message.data + 16);
+        const bool is_new = first == m->next_database;
+        exchange *client = client_of(ex);
+        if (m->is_confirmed || client == NULL || q->on_usage == NULL || message.size < USAGE_HEAD_BYTES)
+                return;
+        if (is_new) {
+                for (size_t at = USAGE_HEAD_BYTES; at + USAGE_ROW_BYTES <= message.size; at += USAGE_ROW_BYTES)
+                        q->on_usage(client, message.data + at);
+                m->next_database = rq_get_u64(message.data + 32);
+                m->started_us = rq_get_u64(message.data + 40);
+                m->is_confirmed = m->next_database == 0;
+                exchange_hold(ex, &for_replies, q->wait_us);
+        }
+        if (!m->is_confirmed && (is_new || first == q->first_database))
+                send_question(ex, member, m->next_database);
+}
+
+static void take_reply(gateway *gw, uint64_t member, rq_bytes message) {
+        exchange *ex = exchange_find(&gw->exchanges, rq_get_u64(message.data + 8));
         if (ex == NULL || !exchange_waits_for(ex, &for_replies))
                 return;
-        const call *c = exchange_own(ex);
+        const call *c = own_call(ex);
         bool is_complete = true;
         for (roll_member *m = c->members; m < c->members + c->count; m++) {
-                if (hash_of(m->id) == rq_get_u64(message + 24)) {
+                if (hash_of(m->id) == rq_get_u64(message.data + 24)) {
                         m->has_replied = true;
-                        m->has_admin = message[1] != 0;
-                        m->everybody = rq_get_u32(message + 4);
-                        m->is_confirmed |= rq_get_u64(message + 16) >= c->question.index;
+                        if (message.data[0] == USAGE_REPLY)
+                                take_usage(ex, m, member, message);
+                        else
+                                take_access(c, m, message.data);
                 }
                 is_complete &= m->is_confirmed || (c->question.skips_unreachable && !m->is_reachable);
         }
@@ -143,16 +203,16 @@ static void take_reply(gateway *gw, const uint8_t *message) {
 }
 
 bool roll_call_take(gateway *gw, const ipc_frame *frame) {
-        const uint8_t *message = frame->payload.data;
-        if (frame->payload.size != MESSAGE_BYTES || (message[0] != ROLL_CALL && message[0] != ROLL_REPLY))
+        const uint8_t type = frame->payload.size >= MESSAGE_BYTES ? frame->payload.data[0] : 0;
+        const bool is_reply = type == ROLL_REPLY || type == USAGE_REPLY;
+        if (!is_reply && type != ROLL_CALL && type != USAGE_CALL)
                 return frame->request_id == FRAME_ID;
-        if (message[0] == ROLL_REPLY) {
-                take_reply(gw, message);
-                return true;
-        }
         Rq__Turn *from = rq__turn__unpack(NULL, frame->body.size, frame->body.data);
-        if (from != NULL && from->member != 0 && gw->node.known)
-                reply(gw, from->member, message);
+        const uint64_t member = from != NULL ? from->member : 0;
         rq__turn__free_unpacked(from, NULL);
+        if (member != 0 && is_reply)
+                take_reply(gw, member, frame->payload);
+        else if (member != 0 && gw->node.known)
+                (type == ROLL_CALL ? reply : reply_usage)(gw, member, frame->payload.data);
         return true;
 }

@@ -1,17 +1,22 @@
-/* Asks the gateway of every full node which access catalog it enforces, and what its users file allows. The messages
- * travel like those of lock_messages.h. They may be lost, so the question is repeated. */
+/* Asks the gateway of every full node a question: which access catalog it enforces and what its users file allows, or
+ * what it has counted for each database. The messages travel like those of lock_messages.h. They may be lost, so the
+ * question is repeated. */
 #ifndef RQ_GATEWAY_ROLL_CALL_H
 #define RQ_GATEWAY_ROLL_CALL_H
 
 #include "request/exchange.h"
 
+enum { ROLL_MESSAGE_BYTES_MAX = 8 * 1024 }; /* consensus relays no more */
+
 typedef struct roll_member {
         char id[NODE_TEXT_BYTES];
         bool is_reachable;        /* when the call began */
         bool has_replied;         /* otherwise what follows is zero */
-        bool is_confirmed;        /* it enforces the index that was asked for */
+        bool is_confirmed;        /* it enforces the index that was asked for, or has sent all of its usage */
         bool has_admin;           /* its users file has a user with `all` */
         rq_permissions everybody; /* what "*" may do there */
+        uint64_t started_us;      /* of usage: since when it has counted, by its own clock */
+        uint64_t next_database;   /* of usage: it has sent the rows below this number */
 } roll_member;
 
 typedef struct roll {
@@ -23,6 +28,9 @@ typedef struct roll_question {
         uint64_t index;         /* of the access catalog; 0: any */
         uint64_t wait_us;
         bool skips_unreachable; /* don't wait for members without a connection */
+        /* Asks for the usage of these databases instead, from OPERATOR_LEVEL on. Gets each row (core/usage.h) once. */
+        void (*on_usage)(exchange *client, const uint8_t *row);
+        uint64_t first_database, last_database;
 } roll_question;
 
 /* result: borrowed for the call, which may come before roll_call_start() returns. */

@@ -67,6 +67,7 @@ static const struct param {
         { "write", FLAG, FIELD(write), -1 },
         { "concurrent", FLAG, FIELD(concurrent), -1 },
         { "exclusive", FLAG, FIELD(exclusive), -1 },
+        { "force", FLAG, FIELD(force), -1 },
         { "redirect", FLAG, FIELD(redirect), -1 },
         { "sync", FLAG, FIELD(sync), -1 },
         { "nonvoters", FLAG, FIELD(nonvoters), -1 },
@@ -207,7 +208,7 @@ static bool read_index(rq_bytes text, params *out, int64_t *ret_index) {
 static bool changes_a_write(const struct param *flag) {
         return flag->value == (int) offsetof(params, transaction) || flag->value == (int) offsetof(params, queue) ||
                flag->value == (int) offsetof(params, write) || flag->value == (int) offsetof(params, concurrent) ||
-               flag->value == (int) offsetof(params, exclusive);
+               flag->value == (int) offsetof(params, exclusive) || flag->value == (int) offsetof(params, force);
 }
 
 static bool means_off(rq_bytes text) {

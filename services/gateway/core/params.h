@@ -15,7 +15,7 @@ enum { PARAMS_UNKNOWN_MAX = 8 };
 typedef struct params {
         bool pretty, timings, transaction, associative, blob_array, qualify_columns, raft_index, token, typed;
         bool freshness_strict, once, row_ids_only, noleader, queue, wait, write, redirect, sync, nonvoters, vacuum;
-        bool concurrent, exclusive;
+        bool concurrent, exclusive, force;
         bool compress, only, strict, has_as_of, has_branch;
         bool has_q, has_session, has_key, has_null, has_freshness, has_timeout, has_linearizable_timeout;
         /* Decoded, and inside the parsed text; empty if absent. */

@@ -10,6 +10,8 @@ enum { REQUEST_NS = 10 * 1000 }; /* the load of a request that reaches no other 
 static void add_counts(usage_counts *to, const usage_counts *more) {
         to->requests += more->requests;
         to->statements += more->statements;
+        to->writes += more->writes;
+        to->refusals += more->refusals;
         to->errors += more->errors;
         to->ns += more->ns;
 }
@@ -17,6 +19,7 @@ static void add_counts(usage_counts *to, const usage_counts *more) {
 static usage_counts since_ranked(const database_usage *d) {
         const usage_counts *now = &d->counts, *then = &d->ranked;
         return (usage_counts) { now->requests - then->requests, now->statements - then->statements,
+                                now->writes - then->writes, now->refusals - then->refusals,
                                 now->errors - then->errors, now->ns - then->ns };
 }
 
@@ -82,6 +85,37 @@ static usage_counts *counts_of_user(database_usage *d, rq_bytes name) {
 void usage_add(database_usage *d, rq_bytes user, const usage_counts *more) {
         add_counts(&d->counts, more);
         add_counts(user.size > 0 ? counts_of_user(d, user) : &d->other_users, more);
+}
+
+static int by_number(const void *a, const void *b) {
+        const uint64_t x = *(const uint64_t *) a, y = *(const uint64_t *) b;
+        return (x > y) - (x < y);
+}
+
+size_t usage_write_rows(usage_table *t, uint64_t *first, uint64_t last, uint8_t *out, size_t bytes_max) {
+        RQ_CLEANUP(rq_freep) uint64_t *numbers = calloc(t->named.count + 1, sizeof *numbers);
+        size_t count = *first == DEFAULT_DATABASE, written = 0;
+        uint64_t number;
+        if (numbers == NULL)
+                return SIZE_MAX;
+        for (size_t cursor = 0; rq_table_next(&t->named, &cursor, &number) != NULL;)
+                if (number >= *first && number <= last)
+                        numbers[count++] = number;
+        qsort(numbers, count, sizeof *numbers, by_number);
+        for (; written < count && written < bytes_max / USAGE_ROW_BYTES; written++) {
+                const usage_counts *c = &usage_of(t, numbers[written])->counts;
+                const uint64_t row[] = { numbers[written], c->requests, c->writes, c->refusals, c->errors, c->ns };
+                for (size_t i = 0; i < USAGE_ROW_BYTES / 8; i++)
+                        rq_put_u64(out + written * USAGE_ROW_BYTES + i * 8, row[i]);
+        }
+        *first = written < count ? numbers[written] : 0;
+        return written * USAGE_ROW_BYTES;
+}
+
+void usage_add_row(usage_counts *to, const uint8_t row[static USAGE_ROW_BYTES]) {
+        add_counts(to, &(usage_counts) { .requests = rq_get_u64(row + 8), .writes = rq_get_u64(row + 16),
+                                         .refusals = rq_get_u64(row + 24), .errors = rq_get_u64(row + 32),
+                                         .ns = rq_get_u64(row + 40) });
 }
 
 static int by_falling_load(const void *a, const void *b) {

@@ -13,6 +13,7 @@ enum {
 
 typedef struct usage_counts {
         uint64_t requests, statements;
+        uint64_t writes, refusals; /* requests; none is both */
         uint64_t errors; /* requests in which something failed */
         uint64_t ns;     /* spent in consensus and the store */
 } usage_counts;
@@ -59,6 +60,16 @@ static inline database_usage *usage_of(usage_table *t, uint64_t number) {
 /* user: empty if there is none to name. */
 void usage_add(database_usage *d, rq_bytes user, const usage_counts *more);
 void usage_forget_users(database_usage *d);
+
+/* What a node reports to another: a row for each database, by rising number. */
+enum { USAGE_ROW_BYTES = 48 };
+
+/* Writes the rows of the databases from *first to last that fit into out, and returns their size. *first becomes the
+ * number to continue with, or 0 at the end. SIZE_MAX: out of memory. */
+size_t usage_write_rows(usage_table *t, uint64_t *first, uint64_t last, uint8_t *out, size_t bytes_max);
+
+static inline uint64_t usage_row_database(const uint8_t *row) { return rq_get_u64(row); }
+void usage_add_row(usage_counts *to, const uint8_t row[static USAGE_ROW_BYTES]);
 
 /* Chooses the databases with the highest recent load, and brings t->unlisted up to date. One that was chosen last time
  * stays unless another has twice its load. Returns their number; 0: out of memory. */

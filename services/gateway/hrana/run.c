@@ -40,7 +40,7 @@ static void step_came_to(hrana_run *run, outcome o) {
         if (is_batch(run))
                 run->outcomes[run->step] = (uint8_t) o;
         if (o == FAILED)
-                tally_failure(run->work.client);
+                tally_failure(run->work.client, ERROR_UNCLASSIFIED);
         run->failed |= o == FAILED && !is_batch(run);
         run->step++;
 }

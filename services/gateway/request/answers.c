@@ -41,17 +41,17 @@ static unsent_response *hold_response(const exchange *ex, size_t size) {
         return response;
 }
 
-static http_conn *end_exchange(exchange *ex, unsigned status) {
+static http_conn *end_exchange(exchange *ex, unsigned status, error_code error) {
         http_conn *conn = ex->conn;
         if (status >= 400)
-                tally_failure(ex);
+                tally_failure(ex, error);
         exchange_free(ex);
         return conn;
 }
 
 void api_respond(exchange *ex, const http_head *head, rq_bytes first, rq_bytes second) {
         unsent_response *held = hold_response(ex, first.size + second.size);
-        http_conn *conn = end_exchange(ex, head->status);
+        http_conn *conn = end_exchange(ex, head->status, head->error);
         http_answer(conn, head, first, second);
         if (held != NULL)
                 http_conn_await_sent(conn, held);
@@ -60,7 +60,7 @@ void api_respond(exchange *ex, const http_head *head, rq_bytes first, rq_bytes s
 void api_respond_take(exchange *ex, const http_head *head, rq_buf *take_body) {
         rq_buf body = RQ_TAKE(*take_body, (rq_buf) {0}); /* it may lie in the exchange */
         unsent_response *held = hold_response(ex, body.size);
-        http_conn *conn = end_exchange(ex, head->status);
+        http_conn *conn = end_exchange(ex, head->status, head->error);
         http_answer_take(conn, head, &body);
         if (held != NULL)
                 http_conn_await_sent(conn, held);
@@ -90,14 +90,14 @@ void api_answer_tree(exchange *ex, const json_t *document, size_t flags) {
 
 void api_refuse(exchange *ex, unsigned status, error_code error, const char *text) {
         reason_add_for(ex->conn, error, text);
-        http_refuse(end_exchange(ex, status), status, error, text);
+        http_refuse(end_exchange(ex, status, error), status, error, text);
 }
 
 void api_refuse_invalid(exchange *ex, const char *text) { api_refuse(ex, 400, ERROR_INVALID_REQUEST, text); }
 
 void api_refuse_for_now(exchange *ex, error_code error, const char *text) {
         const http_head head = { .status = 503, .error = error, .retry_after_s = 1 };
-        http_refuse_with(end_exchange(ex, 503), head, text);
+        http_refuse_with(end_exchange(ex, 503, error), head, text);
 }
 
 void api_refuse_busy(exchange *ex) { api_refuse_for_now(ex, ERROR_OVERLOADED, FAILURE_BUSY_TEXT); }

@@ -8,7 +8,10 @@
 /* The client has sent these statements. */
 void tally_statements(exchange *ex, uint32_t count);
 
-static inline void tally_failure(exchange *ex) { ex->tally.errors = 1; }
+static inline void tally_write(exchange *ex) { ex->tally.writes = 1; }
+
+/* It is also a refusal if the cause is a limit, a missing privilege or a read-only database. */
+void tally_failure(exchange *ex, error_code error);
 
 /* Passes the counts on, and clears them. Statements and errors count only along with a request. */
 void tally_settle(exchange *ex);

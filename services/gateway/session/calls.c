@@ -63,6 +63,7 @@ static void finish(exchange *ex, const call_result *result) {
                 exchange_end_wait(client);
                 client->params.database = ex->params.database;
                 client->params.database_is_hint = false;
+                client->tally.writes |= operation_is_write(ex) || ex->op->writes;
                 if (result->fields.error == ERROR_NO_DATABASE)
                         client->op->failed_for = FAILED_NO_DATABASE;
                 if (result->index > client->op->done_index)

@@ -109,12 +109,12 @@ static void respond(session_work *w, session_action action, const call_result *d
                         w->reason = reason_of_result(done->fields.error, done->document, rq_buf_bytes(&w->statements));
         }
         if (result.refusal != NULL || (action == DO_REPORT && done->fields.error != ERROR_NONE))
-                tally_failure(w->client);
+                tally_failure(w->client, done->fields.error);
         w->protocol->on_result(w, &result);
 }
 
 void session_refuse(session_work *w, const char *text, error_code code) {
-        tally_failure(w->client);
+        tally_failure(w->client, code);
         w->protocol->on_result(w, &(session_result) { .refusal = text, .code = code, .error = code });
 }
 

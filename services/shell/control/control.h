@@ -26,6 +26,8 @@ typedef struct restore_choice {
 typedef struct database_options {
         database_settings settings; /* those that an option has chosen */
         uint64_t id;                /* 0: none */
+        const char *sort;           /* of usage, or NULL */
+        bool force, with_owner;     /* of restore; of drop */
 } database_options;
 
 /* Of the access commands. The strings may be NULL. */
@@ -104,10 +106,16 @@ void control_database_list(control *c, int count, char **words);
 void control_database_create(control *c, int count, char **words);
 void control_database_fork(control *c, int count, char **words);
 void control_database_limit(control *c, int count, char **words);
-void control_database_switch(control *c, int count, char **words); /* words[0] is the name of the setting */
-void control_database_drop(control *c, int count, char **words);
+void control_database_switch(control *c, int count, char **words); /* words[0] ends the route of the setting */
+void control_database_restore(control *c, int count, char **words);
 void control_database_undrop(control *c, int count, char **words);
+
+/* offboarding.c */
+void control_database_drop(control *c, int count, char **words);
 void control_database_purge(control *c, int count, char **words);
+
+/* usage.c */
+void control_database_usage(control *c, int count, char **words);
 /* access.c. An ignored option must not leave a credential with more rights or a longer life than was meant. Returns the
  * message for such an option, or for a missing one; otherwise NULL. */
 const char *control_misused_access_option(const control *c, control_run run);

@@ -1,12 +1,12 @@
-/* rqctl database create|list|fork|limit|concurrent|drop|undrop|purge */
+/* rqctl database create|list|fork|limit|concurrent|read-only|restore|undrop */
+#include "control/databases.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/assert.h"
 #include "base/cleanup.h"
 #include "control/disk_use.h"
 #include "control/documents.h"
-#include "control/reply.h"
 #include "moments.h"
 #include "other_databases.h"
 
@@ -21,14 +21,20 @@ static bool read_name(control *c, const char *text, database_choice *ret_name) {
         return false;
 }
 
-/* Like reply_ask(), for /databases/NAME followed by the action. */
-static bool change(control *c, const char *method, const char *name, const char *action, const char *body, reply *r) {
+bool database_fetch(control *c, const char *method, const char *name, const char *action, const char *body, reply *r) {
         database_choice checked;
-        char path[PATH_BYTES];
+        char path[PATH_BYTES], by_id[BODY_BYTES] = "";
         if (!read_name(c, name, &checked))
                 return false;
+        if (c->databases.id != 0)
+                (void) snprintf(by_id, sizeof by_id, "{\"id\":%" PRIu64 "}", c->databases.id);
         (void) snprintf(path, sizeof path, "databases/%s%s", checked.name, action);
-        return reply_ask(c, method, path, body, r);
+        return reply_fetch(c, method, path, body != NULL ? body : by_id, r);
+}
+
+/* Returns what reply_ask() does. */
+static bool change(control *c, const char *method, const char *name, const char *action, const char *body, reply *r) {
+        return database_fetch(c, method, name, action, body, r) && reply_needs_words(c, r);
 }
 
 bool control_read_size(const char *text, uint64_t *ret_bytes) {
@@ -47,12 +53,6 @@ bool control_read_size(const char *text, uint64_t *ret_bytes) {
                 return true;
         }
         return false;
-}
-
-/* The body that selects a database by --id, or an empty one. */
-static const char *id_body(const control *c, char body[static BODY_BYTES]) {
-        (void) snprintf(body, BODY_BYTES, "{\"id\":%" PRIu64 "}", c->databases.id);
-        return c->databases.id != 0 ? body : "";
 }
 
 static void put_size(rq_buf *row, uint64_t bytes, bool is_shown) {
@@ -150,16 +150,16 @@ void control_database_create(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         const char *owner = c->access.owner;
+        database_choice name;
         (void) count;
         const char *text = body_end(c, &body, put_settings(&body, &c->databases.settings)
                                                       ?: body_put_text(&body, "owner", owner)
                                                       ?: body_put_text(&body, "expires", c->access.expires));
-        if (text == NULL)
+        if (text == NULL || !read_name(c, words[1], &name))
                 return;
-        const bool describes = change(c, "PUT", words[1], "", text, &r);
-        if (describes && owner == NULL)
+        if (owner == NULL && change(c, "PUT", words[1], "", text, &r))
                 report_url(c, "Created", words[1], &r);
-        else if (describes)
+        if (owner != NULL && database_create_owned(c, &name, text, &r) && reply_needs_words(c, &r))
                 report_owner(c, words[1], &r);
         if (owner != NULL && reply_may_have_lost_token(c, &r))
                 session_error(&c->s, "the database, its user and a token are created together or not at all. If rqctl "
@@ -204,37 +204,50 @@ void control_database_limit(control *c, int count, char **words) {
 
 void control_database_switch(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
-        const setting_id id = setting_named(words[0]);
+        char route[BODY_BYTES];
         const bool on = strcmp(words[2], "on") == 0;
         (void) count;
-        rq_assert(id != DB_SETTING_COUNT);
+        (void) snprintf(route, sizeof route, "/db/%s", words[0]);
         c->is_misused = !on && strcmp(words[2], "off") != 0;
         if (c->is_misused)
                 session_usage_error(&c->s, "database %s takes on or off, not %s", words[0], words[2]);
-        else if (change(c, on ? "PUT" : "DELETE", words[1], setting_table[id].route, "", &r))
+        else if (change(c, on ? "PUT" : "DELETE", words[1], route, "", &r))
                 control_done(c, "The setting %s of the database %s is %s.", words[0], words[1], words[2]);
 }
 
-void control_database_drop(control *c, int count, char **words) {
+static void report_restore(control *c, const char *name, const json_value *result) {
+        const uint64_t previous = document_number(json_member(result, "previous"));
+        control_done(c, "Restored the database %s to its state after request %" PRIu64 ".", name,
+                     document_number(json_member(result, "as_of")));
+        if (!document_is_true(json_member(result, "exact")))
+                control_done(c, "That is earlier than requested: the node's history lacks the exact state.");
+        if (previous == 0)
+                control_done(c, "The history may not have kept the replaced state, so only a backup can reverse this.");
+        else
+                control_done(c, "To reverse this: rqctl database restore %s --as-of %" PRIu64, name, previous);
+}
+
+void control_database_restore(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
+        char path[PATH_BYTES];
         (void) count;
-        if (change(c, "DELETE", words[1], "", "", &r))
-                control_done(c, "Dropped the database %s. To restore it within 24 hours, run rqctl database undrop %s.",
-                             words[1], words[1]);
+        if (!read_name(c, words[1], &c->s.http.database) || !moment_enter(&c->s, c->as_of))
+                return;
+        (void) snprintf(path, sizeof path, "db/restore?timeout=%.32s%s", c->s.timeout != NULL ? c->s.timeout : "24h",
+                        c->databases.force ? "&force" : "");
+        const http_request request = { .method = "POST", .path = rq_bytes_text(path), .activity = "Restoring",
+                                       .endless = true };
+        http_send(&c->s.http, &request, &r.answer);
+        if (reply_read(c, &request, &r) && reply_needs_words(c, &r))
+                report_restore(c, words[1], r.root);
+        else if (r.root == NULL && reply_is_in_doubt(&r))
+                session_error(&c->s, "rqctl --database %s history shows a restore as a load. To reverse it, restore as "
+                              "of the request before it", words[1]);
 }
 
 void control_database_undrop(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
-        char body[BODY_BYTES];
         (void) count;
-        if (change(c, "POST", words[1], "/undrop", id_body(c, body), &r))
+        if (change(c, "POST", words[1], "/undrop", NULL, &r))
                 report_url(c, "Restored", words[1], &r);
-}
-
-void control_database_purge(control *c, int count, char **words) {
-        RQ_CLEANUP(reply_done) reply r = {0};
-        char body[BODY_BYTES];
-        (void) count;
-        if (change(c, "POST", words[1], "/purge", id_body(c, body), &r))
-                control_done(c, "The dropped database %s can no longer be restored.", words[1]);
 }

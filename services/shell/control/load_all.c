@@ -98,14 +98,16 @@ static bool set_all(loading *l, const json_value *existing) {
         return true;
 }
 
-static bool upload(loading *l) {
+static bool upload(loading *l, const json_value *existing) {
+        const bool is_read_only = document_is_true(json_member(existing, setting_table[DB_SETTING_READ_ONLY].name));
+        const char *action = is_read_only ? "/db/load?force" : "/db/load";
         char path[PATH_BYTES];
         FILE *member = archive_file_member(&l->file, l->current);
         if (member == NULL) {
                 session_error(&l->control->s, "out of memory");
                 return false;
         }
-        const http_request request = { .method = "POST", .path = path_of(l, "databases", "/db/load", path),
+        const http_request request = { .method = "POST", .path = path_of(l, "databases", action, path),
                                        .type = "application/octet-stream", .upload = member, .endless = true };
         const bool is_loaded = perform(l, &request);
         (void) fclose(member);
@@ -135,7 +137,7 @@ static const char *load_current(loading *l) {
         const uint64_t old_limit = document_number(json_member(existing, "size_limit"));
         if (existing == NULL && !create(l))
                 return l->is_uncertain ? "may have been created empty" : "was not restored";
-        if ((old_limit != 0 && !set(l, DB_SETTING_SIZE_LIMIT, 0)) || !upload(l))
+        if ((old_limit != 0 && !set(l, DB_SETTING_SIZE_LIMIT, 0)) || !upload(l, existing))
                 return revert(l, existing == NULL, old_limit);
         return set_all(l, existing) ? NULL : "is loaded, but lacks some of its settings";
 }

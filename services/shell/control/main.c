@@ -17,7 +17,7 @@
 
 enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
        READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT, ALL,
-       LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE,
+       LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT, FORCE, WITH_OWNER,
        ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID,
        ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS,
        SETTING /* plus a setting_id */ };
@@ -74,6 +74,8 @@ static const control_task all[] = {
 
         { "database list", "", "list the databases, including dropped ones", .run = control_database_list,
           .group = "Databases" },
+        { "database usage", "", "show the size, requests, time and refusals of each database",
+          .run = control_database_usage },
         { "database create", "NAME", "create a database", .run = control_database_create, .least = 1, .most = 1 },
         { "database fork", "NAME NEW", "create a database as a copy of another", .run = control_database_fork,
           .least = 2, .most = 2 },
@@ -81,6 +83,11 @@ static const control_task all[] = {
           .run = control_database_limit, .least = 2, .most = 2 },
         { "database concurrent", "NAME on|off", "run the transactions of a database concurrently",
           .run = control_database_switch, .least = 2, .most = 2 },
+        { "database read-only", "NAME on|off", "make writes to a database fail", .run = control_database_switch,
+          .least = 2, .most = 2 },
+        { "database restore", "NAME", "return a database to its state --as-of a time", .run = control_database_restore,
+          .least = 1, .most = 1,
+          .question = "Replace the content of the database %s with that past state? All later writes are undone." },
         { "database drop", "NAME", "drop a database; it can be restored for 24 hours", .run = control_database_drop,
           .least = 1, .most = 1,
           .question = "Drop the database %s? Its clients get errors at once. It can be restored for 24 hours." },
@@ -215,12 +222,17 @@ static const struct {
         { { "user create", "user password" }, "--no-password", "the user logs in only with tokens" },
         { { "jwt-key add" }, "--claims NAME,...", "other claims that its JWTs may have" },
         { { "database undrop", "database purge" }, "--id ID", "only the dropped database with this id" },
-        { { "backup", "dump", "database fork" }, "--as-of TIME", "copy a past state: a request, 16:05, or -10m" },
-        { { "migrate", "database urls" }, "--databases PATTERN", "all databases that match, such as 'shop-*'" },
+        { { "migrate", "database urls", "database usage" }, "--databases PATTERN",
+          "all databases that match, such as 'shop-*'" },
         { { "migrate" }, "--status", "only show each database's version" },
         { { "migrate" }, "--dry-run", "try the files, and keep nothing" },
         { { "migrate" }, "--baseline VERSION", "adopt existing databases: only record the files up to this one" },
         { { "migrate" }, "--jobs N", "databases at a time (default: 8)" },
+        { { "database usage" }, "--sort COLUMN", "size, reads, writes, time, refusals or errors; largest first" },
+        { { "database drop" }, "--with-owner", "also remove the users and roles that exist only for it, permanently" },
+        { { "database restore" }, "--force", "accept an inexact state, or a restore that cannot be reversed" },
+        { { "backup", "dump", "database fork", "database restore" }, "--as-of TIME",
+          "use a past state: a request, 16:05, or -10m" },
         { { "backup", "load", "restore" }, "--all", "all databases and their settings, as one tar archive" },
         { { "load" }, "--access MODE", "with --all: replace the cluster's users with the archive's, or skip those" },
         { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
@@ -316,7 +328,7 @@ static bool takes_database(const control_task *task) {
         static const char *const names[] = {
                 "foreign-keys", "foreign-keys on", "foreign-keys off", "foreign-keys check", "backup", "dump", "load",
                 "restore", "history", "undo", "history on", "history off", "history forget", "mirror", "bench",
-                "grant", "revoke", "migrate",
+                "grant", "revoke", "migrate", "database usage",
         };
         for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
                 if (is_same(task->name, names[i]))
@@ -364,6 +376,8 @@ static const struct option flags[] = {
         { "concurrent", no_argument, NULL, SETTING + DB_SETTING_CONCURRENT },
         { "no-foreign-keys", no_argument, NULL, SETTING + DB_SETTING_FOREIGN_KEYS },
         { "id", required_argument, NULL, ID },
+        { "sort", required_argument, NULL, SORT },       { "force", no_argument, NULL, FORCE },
+        { "with-owner", no_argument, NULL, WITH_OWNER },
         { "role", required_argument, NULL, ROLE },       { "claims", required_argument, NULL, CLAIMS },
         { "expires", required_argument, NULL, EXPIRES }, { "comment", required_argument, NULL, COMMENT },
         { "owner", required_argument, NULL, OWNER },     { "no-password", no_argument, NULL, NO_PASSWORD },
@@ -499,6 +513,9 @@ static rq_err take(void *arg, int flag) {
         case EXTENSIONS: c->restore.extensions = optarg; return RQ_OK;
         case SETTING ... SETTING + DB_SETTING_COUNT - 1:
                 return take_setting(&c->s, &c->databases, (setting_id) (flag - SETTING));
+        case SORT: c->databases.sort = optarg; return RQ_OK;
+        case FORCE: c->databases.force = true; return RQ_OK;
+        case WITH_OWNER: c->databases.with_owner = true; return RQ_OK;
         case ID: return take_id(&c->s, &c->databases);
         case DIR_FLAG: c->folder = c->s.cluster_dir = optarg; return RQ_OK;
         case SECURE: c->secure = true; return RQ_OK;
@@ -616,7 +633,9 @@ static bool agreed(const control *c, const control_task *task, const char *argum
                 return true;
         if (task->question_for_one != NULL && c->s.http.database.name[0] != '\0')
                 return control_agreed(c, task->name, task->question_for_one);
-        if (asprintf(&question, task->question, argument) < 0)
+        if (asprintf(&question, c->databases.with_owner ? "Drop the database %s, and permanently remove the users and "
+                                                          "roles that exist only for it?" : task->question,
+                     argument) < 0)
                 question = NULL;
         return question != NULL && control_agreed(c, task->name, question);
 }
@@ -630,7 +649,8 @@ enum { MESSAGE_BYTES = 96 };
 
 /* Returns the message for an option that the task would ignore, or NULL. */
 static const char *misplaced_option(const control *c, const control_task *task, char room[static MESSAGE_BYTES]) {
-        const bool forks = task->run == control_database_fork, creates = task->run == control_database_create;
+        const bool forks = task->run == control_database_fork, creates = task->run == control_database_create,
+                   restores = task->run == control_database_restore;
         if (c->all && task->run_all == NULL)
                 return "--all applies only to backup, load and restore";
         if (c->access.load_mode != NULL && (!c->all || task->run_all != control_load_all))
@@ -639,8 +659,16 @@ static const char *misplaced_option(const control *c, const control_task *task, 
                 return "--all takes no --as-of. For a past state of all databases, use rqctl restore --all --to FILE";
         if (c->all && c->s.http.database.name[0] != '\0' && !c->s.database_is_implied)
                 return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME";
-        if (c->as_of != NULL && task->shell != command_backup && task->shell != command_dump && !forks)
-                return "--as-of applies only to backup and dump, and to database fork";
+        if (c->as_of != NULL && task->shell != command_backup && task->shell != command_dump && !forks && !restores)
+                return "--as-of applies only to backup and dump, and to database fork and database restore";
+        if (c->as_of == NULL && restores)
+                return "database restore needs --as-of, such as --as-of -1h. For a dropped one, use database undrop";
+        if (c->databases.force && !restores)
+                return "--force applies only to database restore";
+        if (c->databases.sort != NULL && task->run != control_database_usage)
+                return "--sort applies only to database usage";
+        if (c->databases.with_owner && task->run != control_database_drop)
+                return "--with-owner applies only to database drop";
         if (is_chosen(&c->restore) && task->run != control_restore)
                 return "--list, --cluster, --to-time, --to-index, --object, --latest and --extensions-path apply "
                        "only to restore";
@@ -653,8 +681,9 @@ static const char *misplaced_option(const control *c, const control_task *task, 
                 return "--status, --dry-run, --baseline and --jobs apply only to migrate";
         if ((c->from != NULL || c->to != NULL) && task->run == control_migrate)
                 return "migrate takes neither --from nor --to: it applies all missing files";
-        if (c->fleet.patterns != NULL && task->run != control_migrate && task->run != control_database_urls)
-                return "--databases applies only to migrate and database urls";
+        if (c->fleet.patterns != NULL && task->run != control_migrate && task->run != control_database_urls &&
+            task->run != control_database_usage)
+                return "--databases applies only to migrate, database urls and database usage";
         if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
             task->run != control_init && task->run != control_add && task->run != control_install &&
             task->run != control_renew)

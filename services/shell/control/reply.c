@@ -21,9 +21,15 @@ bool reply_fetch(control *c, const char *method, const char *path, const char *b
         const http_request request = { .method = method, .path = rq_bytes_text(path), .body = rq_bytes_text(body),
                                        .type = body[0] != '\0' ? "application/json" : NULL };
         http_send(&c->s.http, &request, &r->answer);
+        return reply_read(c, &request, r);
+}
+
+bool reply_read(control *c, const http_request *request, reply *r) {
+        const char *method = request->method, *path = (const char *) request->path.data;
         if (r->answer.status == 404 && r->answer.error == ERROR_NONE)
                 session_error(&c->s, "the node has no /%.*s: upgrade all nodes to rq %s or later",
-                              (int) strcspn(path, "/"), path, strncmp(path, "access", 6) == 0 ? "0.5" : "0.4");
+                              (int) strcspn(path, "/"), path,
+                              strncmp(path, "access", 6) == 0 ? "0.5" : strncmp(path, "data", 4) == 0 ? "0.4" : "0.6");
         else if (r->answer.status != 200 && r->answer.status != 201)
                 session_refused(&c->s, &r->answer, strcmp(method, "GET") != 0);
         else if (rq_buf_append_bytes(&r->json, rq_buf_bytes(&r->answer.body)) < 0 ||
@@ -33,8 +39,10 @@ bool reply_fetch(control *c, const char *method, const char *path, const char *b
 }
 
 bool reply_ask(control *c, const char *method, const char *path, const char *body, reply *r) {
-        if (!reply_fetch(c, method, path, body, r))
-                return false;
+        return reply_fetch(c, method, path, body, r) && reply_needs_words(c, r);
+}
+
+bool reply_needs_words(control *c, const reply *r) {
         if (c->s.style.form != ROWS_JSON)
                 return true;
         (void) fprintf(c->s.out, "%.*s\n", (int) r->json.size - (r->json.data[r->json.size - 1] == '\n'),
@@ -108,9 +116,11 @@ void reply_report(control *c, const reply *r, const char *format, ...) {
 }
 
 bool reply_may_have_lost_token(control *c, const reply *r) {
+        return r->root != NULL ? fflush(c->s.out) != 0 || ferror(c->s.out) : reply_is_in_doubt(r);
+}
+
+bool reply_is_in_doubt(const reply *r) {
         const http_answer *a = &r->answer;
-        if (r->root != NULL)
-                return fflush(c->s.out) != 0 || ferror(c->s.out);
         if (a->status == 0)
                 return a->sent || a->cancelled;
         if (a->error == ERROR_NONE) /* a proxy's failure, or an unreadable success */

@@ -18,6 +18,10 @@ bool reply_fetch(control *c, const char *method, const char *path, const char *b
 /* The same. Returns whether the caller is to describe the result; otherwise an error or the JSON was printed. */
 bool reply_ask(control *c, const char *method, const char *path, const char *body, reply *r);
 
+/* Their parts, for a caller that has sent the request itself. Its path must end with a NUL. */
+bool reply_read(control *c, const http_request *request, reply *r);
+bool reply_needs_words(control *c, const reply *r);
+
 /* Like reply_ask(), for access/COLLECTION/NAME followed by the action. Does nothing if body is NULL. */
 bool reply_ask_named(control *c, const char *method, const char *collection, const char *name, const char *action,
                      const char *body, reply *r);
@@ -29,6 +33,9 @@ void reply_show_warnings(control *c, const reply *r);
 /* Ends a change of access control: prints the changes, the text and the warnings, unless JSON was printed. Fails if a
  * member has not confirmed the change. Does nothing after an error. */
 void reply_report(control *c, const reply *r, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* Whether a request that has failed may have taken effect. */
+bool reply_is_in_doubt(const reply *r);
 
 /* Whether a request that creates a token may have succeeded, although the token has not reached the output. */
 bool reply_may_have_lost_token(control *c, const reply *r);

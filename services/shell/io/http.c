@@ -18,8 +18,9 @@ typedef struct transfer {
         http_client *client;
         const http_request *request;
         http_answer *answer;
-        uint64_t shown; /* bytes that the progress says */
         uint64_t cancelled_us;
+        uint64_t shown; /* bytes or seconds that the progress says */
+        uint64_t began_us;
 } transfer;
 
 rq_err http_open(http_client *client) { return rq_http_new(NULL, &client->connections); }
@@ -70,9 +71,20 @@ static void show_progress(transfer *t, uint64_t now, uint64_t total) {
                 (void) fprintf(stderr, "\r%lld MiB\033[K", (long long) (now >> 20));
 }
 
+static void show_activity(transfer *t) {
+        t->began_us = t->began_us ?: rq_clock_mono_us();
+        const uint64_t seconds = (rq_clock_mono_us() - t->began_us) / 1000000;
+        if (seconds == t->shown || !isatty(STDERR_FILENO))
+                return;
+        t->shown = seconds;
+        (void) fprintf(stderr, "\r%s: %llu s\033[K", t->request->activity, (unsigned long long) seconds);
+}
+
 static bool on_progress(void *arg, const rq_http_progress *progress) {
         transfer *t = arg;
-        if (t->request->upload != NULL)
+        if (t->request->activity != NULL)
+                show_activity(t);
+        else if (t->request->upload != NULL)
                 show_progress(t, progress->sent, progress->send_total);
         else
                 show_progress(t, progress->received, progress->receive_total);
@@ -124,11 +136,13 @@ static const char *remedy(rq_http_result code, const rq_http_response *response,
 
 static rq_http_result perform(transfer *t, const char *url, rq_http_response *response) {
         rq_http_request request = describe(t, url);
-        char line[128];
-        if (t->request->type != NULL) {
-                (void) snprintf(line, sizeof line, "Content-Type: %s", t->request->type);
-                request.headers = rq_bytes_of(line, strlen(line) + 1);
-        }
+        char lines[256];
+        int size = 0;
+        if (t->request->type != NULL)
+                size += snprintf(lines, sizeof lines / 2, "Content-Type: %.100s", t->request->type) + 1;
+        if (t->request->key != NULL)
+                size += snprintf(lines + size, sizeof lines / 2, "Idempotency-Key: %.100s", t->request->key) + 1;
+        request.headers = rq_bytes_of(lines, (size_t) size);
         const rq_http_result code = rq_http_send(t->client->connections, &request, response);
         if (t->shown > 0)
                 (void) fputs("\r\033[K", stderr);

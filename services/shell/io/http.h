@@ -41,6 +41,7 @@ typedef struct http_request {
         const char *method;     /* GET, POST, DELETE */
         rq_bytes path;          /* with its parameters: "db/request?timings" */
         const char *type;       /* of the body, or NULL */
+        const char *key;        /* its Idempotency-Key, or NULL */
         rq_bytes body;
         FILE *upload;           /* instead of body: sent from its start */
         FILE *download;         /* where the answer goes if its status is 200; else into http_answer */
@@ -49,6 +50,7 @@ typedef struct http_request {
         void *take_arg;
         bool progress;          /* shown on the terminal */
         bool is_quiet;          /* hosts that are skipped are not named on stderr */
+        const char *activity;   /* shown on a terminal with the elapsed time, while the node works; or NULL */
         bool endless;           /* no time limit */
         bool one_host;          /* it belongs to a transaction, which is open at one node only */
         bool quick;             /* a small POST with a type (http_quick.h); a client sends only such, or none */

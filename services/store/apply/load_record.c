@@ -7,6 +7,7 @@
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/database_settings.h"
 #include "core/marker.h"
 #include "disk/files_io.h"
 #include "kept_answer.h"
@@ -26,6 +27,7 @@ typedef struct load_record {
         bool asked;          /* somebody waits for the answer: */
         load_answer answer;
         char problem[SQL_LOAD_PROBLEM_BYTES]; /* its text, unless a load ran; "": it went well */
+        error_code error;    /* of that problem, if it has one of its own */
         rq_buf kept;         /* the answer of a load that was done before under its key; empty: there is none */
         key_use first;       /* of the key by that load */
         uint64_t hash;       /* over what SQL text came to */
@@ -99,6 +101,7 @@ static rq_err find_earlier(load_record *l) {
         const bool is_foreign = key_use_is_foreign(l->first, l->chunk.use);
         if (is_foreign)
                 (void) snprintf(l->problem, sizeof l->problem, "%s", KEPT_OF_OTHER_USER_TEXT);
+        l->error = is_foreign ? ERROR_KEY_OF_OTHER_USER : ERROR_NONE;
         l->answer = is_foreign ? LOAD_BAD : LOAD_RAN;
         return RQ_OK;
 }
@@ -146,8 +149,18 @@ static rq_err refuse_restored(const load_record *l) {
         return RQ_ECONFIG;
 }
 
-static bool is_stale(const load_record *l) {
-        return marker_rights_are_stale(l->chunk.principal.data, l->chunk.principal.size);
+static rq_err abort_load(load_record *l, load_answer kind, error_code error, const char *problem) {
+        (void) snprintf(l->problem, sizeof l->problem, "%s", problem);
+        load_staging_abort(l->a->staging, &l->b->load, l->chunk.group, rq_bytes_text(l->problem));
+        l->answer = kind;
+        l->error = error;
+        return RQ_OK;
+}
+
+/* The restore of a cluster sets a database's switches before it loads the file. */
+static bool meets_read_only(const load_record *l) {
+        return marker_is_read_only(&l->rec->header) && !l->chunk.ignores_read_only && !l->chunk.only_new &&
+               !rq_uuid_is_zero(&l->chunk.incarnation);
 }
 
 /* The answer is its first byte, and a text. */
@@ -180,10 +193,8 @@ static rq_err answer(load_record *l, entry_outcome *outcome) {
                 outcome->result.status = l->kept.size > 0 ? result_status_of_document(rq_buf_bytes(&l->kept))
                                                           : *json_status(json);
                 outcome->result.status.first_request = l->first.request;
-        } else if (l->kept.size > 0) {
-                outcome->result.status.error = outcome->result.status.request_error = ERROR_KEY_OF_OTHER_USER;
-        } else if (is_stale(l)) {
-                outcome->result.status.error = outcome->result.status.request_error = ERROR_STALE_RIGHTS;
+        } else {
+                outcome->result.status.error = outcome->result.status.request_error = l->error;
         }
         return r;
 }
@@ -196,13 +207,10 @@ static rq_err take(load_record *l, rq_bytes data) {
         const record_header *header = &l->rec->header;
         const bool left_out = header->kind == RECORD_LOAD_CHUNK && obstacle_is_left_out(&a->obstacle, header->index);
         rq_err r = RQ_OK;
-        if (is_stale(l)) {
-                (void) snprintf(l->problem, sizeof l->problem, "%s", ACCESS_STALE_TEXT);
-                load_staging_abort(a->staging, load, chunk->group, rq_bytes_text(l->problem));
-                l->answer = LOAD_REFUSED;
-                return RQ_OK;
-        }
-        if ((!chunk->last || left_out) && chunk->key.size > 0 && header->kind == RECORD_LOAD_CHUNK)
+        if (marker_rights_are_stale(chunk->principal.data, chunk->principal.size))
+                return abort_load(l, LOAD_REFUSED, ERROR_STALE_RIGHTS, ACCESS_STALE_TEXT);
+        if ((!chunk->last || left_out || meets_read_only(l)) && chunk->key.size > 0 &&
+            header->kind == RECORD_LOAD_CHUNK)
                 r = find_earlier(l);
         if (r < 0)
                 return r;
@@ -212,12 +220,11 @@ static rq_err take(load_record *l, rq_bytes data) {
                 load_staging_abort(a->staging, load, chunk->group, data);
                 return RQ_OK;
         }
-        if (left_out) { /* nothing of it is tried, and the load can't be whole any more */
-                (void) snprintf(l->problem, sizeof l->problem, "%s", entry_skipped(&a->entry, header->index));
-                load_staging_abort(a->staging, load, chunk->group, rq_bytes_text(l->problem));
-                l->answer = rq_uuid_is_zero(&chunk->incarnation) ? LOAD_BAD : LOAD_REFUSED;
-                return RQ_OK;
-        }
+        if (left_out) /* nothing of it is tried, and the load can't be whole any more */
+                return abort_load(l, rq_uuid_is_zero(&chunk->incarnation) ? LOAD_BAD : LOAD_REFUSED, ERROR_NONE,
+                                  entry_skipped(&a->entry, header->index));
+        if (meets_read_only(l))
+                return abort_load(l, LOAD_BAD, ERROR_READ_ONLY, READ_ONLY_TEXT);
         if (chunk->last && !l->b->alone)
                 return RQ_ECANCELED;
         r = load_staging_add(a->staging, load, chunk, data, header->clock_us, l->problem);

@@ -24,6 +24,10 @@ static inline bool marker_rights_are_stale(const uint8_t *encoded, size_t size) 
         return size > 0 && encoded[0] == MARKER_STALE_RIGHTS;
 }
 
+/* The router marks each write of a read-only database, in the header's chunk hash. That of a load has only 32 bits. */
+#define MARKER_READ_ONLY UINT64_MAX
+static inline bool marker_is_read_only(const record_header *h) { return h->chunk_hash == MARKER_READ_ONLY; }
+
 /* Only the router knows how the clock was set. Once it was, the router stamps each record and marker with that, in
  * the header's chunk group and number. No database reads those otherwise, and no load has so many chunks. */
 enum { MARKER_STAMPED = INT32_MAX - 1, MARKER_STAMPED_AFTER_RESET };

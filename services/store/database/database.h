@@ -28,6 +28,7 @@ typedef struct database_options {
         files_options files;
         applier_options applier;
         transaction_limits transactions;
+        const _Atomic uint64_t *history_assured; /* history_budget.assured; only a restore needs it */
         struct database_totals *totals; /* the node's; may be NULL */
         thread_pool *writer_pool; /* NULL: its writer has a thread of its own */
         rq_wake *applied; /* signalled when the writer has outputs, or its condition has changed */

@@ -85,6 +85,10 @@ static const char *run_steps(request_run *r, const record_header *header) {
                 (void) request_run_end(r, false);
         if (same && problem == NULL)
                 return NULL;
+        if (r->is_read_only) { /* after a conflict, its client would try again */
+                request_run_count(r, SQLITE_READONLY, 0, 0);
+                return request_run_fail(r, ERROR_SQLITE_READONLY, write_to_read_only.text);
+        }
         if (denied) {
                 request_run_count(r, SQLITE_AUTH, 0, 0);
                 return request_run_fail(r, ERROR_SQLITE_AUTH, r->denial);
@@ -730,6 +734,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 .index = header->index, .count = entry->n_statements, .transaction = entry->transaction,
                 .time_us = marker_cluster_time_us(header), .reused = &reused,
                 .counting = is_own && entry->n_steps > 0 ? COUNT_REPEAT : COUNT_ALL,
+                .is_read_only = marker_is_read_only(header) && entry->n_groups == 0, /* those were acknowledged */
         };
         error_code refusal = has_stale_rights(entry) ? ERROR_STALE_RIGHTS : ERROR_NONE;
         const uint64_t time_us = marker_cluster_time_us(header);

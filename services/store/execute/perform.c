@@ -373,17 +373,30 @@ static void judge_cascade(request_run *r, const statement *st, step_result *resu
         result->against_rules = true;
 }
 
+/* A statement that has changed the schema of a read-only database is undone. */
+static void judge_read_only(const request_run *r, int64_t schema_before, step_result *result) {
+        result->against_rules |= result->code != SQLITE_DONE; /* OR FAIL keeps nothing */
+        if (r->error < 0 || result->code != SQLITE_DONE || capture_schema_number(r->c->db) == schema_before)
+                return;
+        result->code = result->extended_code = write_to_read_only.code;
+        result->problem = write_to_read_only.text;
+        result->against_rules = true;
+}
+
 /* Runs it, whose values are bound, in a unit that has begun. Behind r->error or r->again_alone it has no result. */
 static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last, step_result *result) {
         entry_context *c = r->c;
         const bool recorded = c->capture != NULL && st->changes_schema && !st->writes_temporary;
-        const int64_t schema = recorded ? capture_schema_number(c->db) : 0;
+        const bool is_on_trial = r->is_read_only && !st->readonly && !st->writes_temporary;
+        const int64_t schema = recorded || is_on_trial ? capture_schema_number(c->db) : 0;
         const bool records_header = st->sets_header && c->capture != NULL;
         const header_values header = records_header ? capture_header_values(c->db) : (header_values) {0};
         const uint64_t cascaded_rows = rq_sqlite_cascaded_rows(c->db);
         vector_guard_begin(&c->vectors, vector_watch_of(st));
         step(r, st, last, result);
         judge_vectors(r, result);
+        if (is_on_trial)
+                judge_read_only(r, schema, result);
         if (rq_sqlite_cascaded_rows(c->db) != cascaded_rows)
                 judge_cascade(r, st, result);
         if (r->error < 0)

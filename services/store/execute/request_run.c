@@ -65,16 +65,28 @@ static const write_refusal *refusal_of_writes(const request_run *r) {
         return r->no_writes != NULL    ? r->no_writes
                : r->c->open.reads_only ? &write_in_read_transaction
                : r->bars_writes        ? &write_after_local_read
+               : r->is_read_only       ? &write_to_read_only
                                        : NULL;
+}
+
+/* CREATE … IF NOT EXISTS or DROP … IF EXISTS, as applications send them at startup. Replicas cache different
+ * statements, so only the run can show that it changes nothing: see judge_read_only(). */
+static bool may_change_nothing(const statement *st) {
+        const rq_bytes sql = rq_bytes_text(sqlite3_sql(st->stmt));
+        size_t at = 0;
+        const sql_token verb = sql_text_next_token(sql, &at);
+        return (sql_token_is(verb, "create") || sql_token_is(verb, "drop")) && sql_text_has_word(sql, "if") &&
+               !st->writes_temporary;
 }
 
 /* Temporary tables need no right to write. If such a statement reaches the database through a temporary trigger, it
  * changes only the view, which cannot be committed. */
 static bool may_write(const request_run *r, const statement *st) {
         const write_refusal *refusal = refusal_of_writes(r);
-        return refusal == NULL ||
-               ((refusal == &write_without_permission || refusal == &write_after_local_read) && r->c->home.is_view &&
-                !r->c->open.reads_only && (st->writes_temporary || st->is_void));
+        if (refusal == NULL || (refusal == &write_to_read_only && may_change_nothing(st)))
+                return true;
+        return refusal != &write_in_query && refusal != &write_in_read_transaction && r->c->home.is_view &&
+               !r->c->open.reads_only && (st->writes_temporary || st->is_void);
 }
 
 static run_next refuse_write(request_run *r) {

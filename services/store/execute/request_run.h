@@ -46,6 +46,7 @@ typedef struct request_run {
         bool changes_rows;   /* an INSERT, UPDATE or DELETE was */
         bool met_full;       /* a statement has failed with SQLITE_FULL */
         const write_refusal *no_writes; /* what a statement that writes is told; NULL: it may write */
+        bool is_read_only;   /* its database is */
         bool has_unused_keys_off; /* these three belong to cascade_guard.h: no statement has used the pragma yet; */
         bool ends_guard;          /* one has, or foreign keys were turned on; */
         bool is_pragma_dropped;   /* the pragma was refused in a queued write, whose client sees no errors */

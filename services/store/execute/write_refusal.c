@@ -1,5 +1,6 @@
 #include "execute/write_refusal.h"
 
+#include "base/database_settings.h"
 #include "request.h"
 #include "sqlite/statements.h"
 
@@ -8,6 +9,7 @@ const write_refusal write_in_read_transaction = {
         SQLITE_READONLY, ERROR_NONE, "attempt to write in a read-only transaction: begin it without READONLY"
 };
 const write_refusal write_without_permission = { SQLITE_AUTH, ERROR_NONE, STATEMENTS_READS_ONLY };
+const write_refusal write_to_read_only = { SQLITE_READONLY, ERROR_NONE, READ_ONLY_TEXT };
 const write_refusal write_after_local_read = {
         SQLITE_READONLY, ERROR_NONE,
         "attempt to write in a transaction that has used a value which may differ between nodes, such as "

@@ -11,7 +11,8 @@ typedef struct write_refusal {
         const char *text;
 } write_refusal;
 
-extern const write_refusal write_in_query, write_in_read_transaction, write_without_permission, write_after_local_read;
+extern const write_refusal write_in_query, write_in_read_transaction, write_without_permission, write_after_local_read,
+        write_to_read_only;
 
 /* NULL: the request may write. */
 const write_refusal *write_refusal_of(const Rq__Request *request);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "disk/free_room.h"
 #include "request.h"
 #include "share/global_quota.h"
 #include "size_limit.h"
@@ -40,12 +41,6 @@ static rq_err read_from(const database *d, past_job *job, past_db *db, uint64_t 
         return RQ_OK;
 }
 
-/* Only a fork exports a backup without the idempotency records. */
-static bool is_for_fork(const Rq__Request *request) {
-        return request_export_content(request) == RQ__EXPORT__CONTENT_BACKUP &&
-               request->exported->backup->without_records;
-}
-
 static rq_err refuse_incomplete(past_job *job, past_db *db, uint64_t index) {
         (void) snprintf(job->problem, sizeof job->problem,
                         "this node's history lacks that exact state, after a crash or because writes were applied "
@@ -54,12 +49,40 @@ static rq_err refuse_incomplete(past_job *job, past_db *db, uint64_t index) {
         return RQ_ECANCELED;
 }
 
+/* A load saves all pages of the database in its history. Meanwhile the copy is in the log, staged, and in the WAL. */
+static rq_err check_reversible(const database *d, past_job *job, past_db *db) {
+        history *h = database_history(d);
+        files_stats now;
+        files_stats_get(d->files, &now);
+        const uint64_t used = applier_used_bytes(d->applier),
+                       needed = used > now.database_bytes ? used : now.database_bytes,
+                       copies = UINT64_C(3) * past_commit(past_db_past(db))->pages * history_files(h)->page_size,
+                       spare = free_room_to_spare(d->options.folder_fd), on_disk = spare > copies ? spare - copies : 0,
+                       assured = atomic_load(d->options.history_assured);
+        if (needed <= on_disk && needed <= assured)
+                return RQ_OK;
+        (void) snprintf(job->problem, sizeof job->problem,
+                        "it could not be reversed: the current state needs %" PRIu64 " KiB in this node's history, "
+                        "which can keep %" PRIu64 " KiB. %s, or make a backup and force the restore",
+                        needed >> 10, (on_disk < assured ? on_disk : assured) >> 10,
+                        on_disk < assured ? "Free disk space" : "Raise -history-limit");
+        return RQ_ECANCELED;
+}
+
+static rq_err check_backup(const database *d, past_job *job, past_db *db, uint64_t index) {
+        const Rq__Backup *backup = job->query->exported->backup;
+        if ((backup->exact || backup->without_records) &&
+            !past_ask_is_complete(d->files, d->applier, job->query->as_of, db))
+                return refuse_incomplete(job, db, index);
+        return backup->reversible ? check_reversible(d, job, db) : RQ_OK;
+}
+
 static rq_err read_past(const database *d, past_job *job) {
         past_db *db = NULL;
         uint64_t index;
         rq_err r = past_ask_open(d->files, d->applier, job->query->as_of, 0, &db, &index, job->problem);
-        if (r >= 0 && is_for_fork(job->query) && !past_ask_is_complete(d->files, d->applier, job->query->as_of, db))
-                r = refuse_incomplete(job, db, index);
+        if (r >= 0 && request_export_content(job->query) == RQ__EXPORT__CONTENT_BACKUP)
+                r = check_backup(d, job, db, index);
         if (r >= 0)
                 r = read_from(d, job, db, index, index);
         (void) past_db_close(db);

@@ -294,6 +294,12 @@ static rq_err mark_stale_rights(router *r, uint8_t kind, rq_bytes *body) {
         return access != NULL ? stale_rights_mark(access_catalog_content(access), kind, body, &r->marked) : RQ_OK;
 }
 
+static void mark_read_only(const router *r, uint64_t number, record_header *header) {
+        if ((header->kind == RECORD_SQL || header->kind == RECORD_LOAD_CHUNK) &&
+            catalog_has_switch(&r->catalog, number, DB_SETTING_READ_ONLY))
+                header->chunk_hash = MARKER_READ_ONLY;
+}
+
 static rq_err route_inner(router *r, const record_header *header, const database_record *inner) {
         const catalog_entry *entry = catalog_find(&r->catalog, inner->database);
         record_header unwrapped = *header;
@@ -302,6 +308,7 @@ static rq_err route_inner(router *r, const record_header *header, const database
                 unwrapped.flags &= (uint8_t) ~RECORD_CRITICAL;
         if (entry == NULL && inner->kind == RECORD_DIGEST)
                 digest_missing(r, header->index, inner);
+        mark_read_only(r, inner->database, &unwrapped);
         rq_bytes body = inner->body;
         rq_err e = mark_stale_rights(r, inner->kind, &body);
         if (e >= 0)
@@ -337,8 +344,9 @@ static rq_err route_forgetting(router *r, const record_header *header) {
 /* A record of the default database. Its checksum is verified before a marked or stamped copy gets a new one. */
 static rq_err route_main(router *r, rq_bytes record, record_header *header) {
         rq_bytes body = rq_bytes_of(record.data + RECORD_HEADER_BYTES, header->body_bytes);
+        mark_read_only(r, DEFAULT_DATABASE, header);
         rq_err e = mark_stale_rights(r, header->kind, &body);
-        if (e < 0 || (body.data != r->marked.data && !needs_stamp(r, header)) ||
+        if (e < 0 || (body.data != r->marked.data && !needs_stamp(r, header) && !marker_is_read_only(header)) ||
             rq_crc32c(0, record.data + RECORD_HEADER_BYTES, body.size) != header->body_crc)
                 return e < 0 ? e : registry_queue_default(r->registry, record);
         return registry_queue(r->registry, registry_entry(r->registry, DEFAULT_DATABASE), header, body);

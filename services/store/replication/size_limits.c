@@ -29,10 +29,12 @@ void store_tell_full_databases(store *s, bool again) {
 
 void store_note_size(store *s, const database *d) {
         catalog_entry *e = catalog_find(router_catalog(s->router), d->options.number);
-        if (e == NULL || e->size_limit == 0)
+        if (e == NULL)
                 return;
         /* The previous e->bytes is no guide to what consensus knows: the slot may have noted this size already. */
         e->bytes = applier_used_bytes(d->applier);
+        if (e->size_limit == 0)
+                return;
         if (e->bytes <= e->size_limit && d->transactions != NULL)
                 transactions_reset_trials(d->transactions);
         if (e->bytes > e->size_limit || s->told_full.size > 0)

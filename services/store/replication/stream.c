@@ -164,6 +164,7 @@ static void tell_applied(void *arg) {
         applied_report report = {
                 .state = &s->db->state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
                 .forgotten_us = store_forgotten_us(s), .clock = &clock, .profile = &s->profile,
+                .purged_index = router_catalog(s->router)->purged_index,
                 .silent = RQ_TAKE(s->silent, (silent_load) {0}),
         };
         s->tell_pending = false;

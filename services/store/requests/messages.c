@@ -136,6 +136,7 @@ void send_applied(ipc_link *link, const applied_report *report, const database_m
         message.checkpoint_index = report->checkpoint_index;
         message.history = state->history;
         message.forgotten_us = report->forgotten_us;
+        message.purged_index = report->purged_index;
         message.clock = (ProtobufCBinaryData) { .data = clock, .len = steady_clock_encode(report->clock, clock).size };
         message.switched_profile = state->foreign_keys.switched ? report->profile->switched_digest : 0;
         message.outcome_hash = state->outcome_hash;

@@ -36,7 +36,7 @@ void send_visible(ipc_link *link, uint64_t token, uint64_t bound, uint64_t reach
 enum { APPLIED_MARKS_MAX = 64 };
 typedef struct applied_report {
         const store_state *state;       /* of the default database */
-        uint64_t checkpoint_index, forgotten_us;
+        uint64_t checkpoint_index, forgotten_us, purged_index;
         const steady_clock *clock;
         bool disk_full;
         const load_shortage *shortage;

@@ -147,6 +147,9 @@ static bool advance_in_database(reads *r, read_request *q, uint64_t index, uint6
         const catalog_entry *entry = registry_entry(r->registry, q->database);
         if (entry != NULL)
                 database_set_size_limit(d, entry->size_limit);
+        if (q->job.query->interactive != NULL)
+                q->job.query->interactive->is_read_only =
+                        catalog_has_switch(router_catalog(r->router), q->database, DB_SETTING_READ_ONLY);
         q->job.database = d;
         q->job.readers = registry_readers(&q->use);
         read_run(r, q);

@@ -13,16 +13,14 @@ static uint64_t bytes_of(const inventory_item *item) {
 
 void history_budget_tick(history_budget *b, const inventory *v, uint64_t limit_bytes) {
         const size_t count = inventory_count(v);
-        if (count <= 1) {
-                atomic_store(&b->share, 0);
-                return;
-        }
-        uint64_t *sizes = calloc(count, sizeof *sizes);
+        uint64_t *sizes = calloc(count + 1, sizeof *sizes);
         if (sizes == NULL)
                 return;
         for (size_t i = 0; i < count; i++)
                 sizes[i] = bytes_of(&inventory_items(v)[i]);
-        const uint64_t share = fair_share(sizes, count, limit_bytes);
+        const uint64_t share = count > 1 ? fair_share(sizes, count, limit_bytes) : FAIR_SHARE_UNLIMITED;
+        sizes[count] = UINT64_MAX;
+        atomic_store(&b->assured, fair_share(sizes, count + 1, limit_bytes) / 2); /* row changes may take half */
         free(sizes);
         atomic_store(&b->share, share == FAIR_SHARE_UNLIMITED ? 0 : share > SHARE_BYTES_MIN ? share : SHARE_BYTES_MIN);
 }

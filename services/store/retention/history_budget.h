@@ -8,6 +8,7 @@
 /* {0} is the beginning. */
 typedef struct history_budget {
         _Atomic uint64_t share; /* for applier_options.history_share */
+        _Atomic uint64_t assured; /* the bytes of old pages that any one database could keep, if it needed them */
 } history_budget;
 
 /* To be called about each second. Without memory, the share stays as it is. */

@@ -43,6 +43,7 @@ void store_tell_access(store *s, ipc_link *new_link) {
         s->told_access = state;
         s->told_switches_hash = c->switches_hash;
         s->told_present_hash = c->present_hash;
+        state.default_is_read_only = catalog_has_switch(c, DEFAULT_DATABASE, DB_SETTING_READ_ONLY);
         state.catalog_index = c->index;
         state.present = present;
         state.n_present = list_present(c, present);

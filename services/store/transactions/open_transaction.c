@@ -339,6 +339,7 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->digests = true;
         r->time_us = t->cluster_time_us;
         r->no_writes = write_refusal_of(query);
+        r->is_read_only = query->interactive->is_read_only;
         r->answers = 0;
         r->writes = r->needs_log = r->inserted = false;
         r->only_temporary = t->once && r->no_writes == NULL;

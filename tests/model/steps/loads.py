@@ -160,6 +160,28 @@ def restore(trial, step):
     return "exact"
 
 
+@action("restore-in-place")
+def restore_in_place(trial, step):
+    """as_of: the id of the step whose state returns."""
+    node, entry = trial.node(step), trial.entry(step["as_of"])
+    if not entry:
+        return "skipped"
+    past = trial.request(node, "GET", "/db/query", q="SELECT 1", as_of=entry.last)
+    reply = trial.request(node, "POST", "/db/restore", as_of=entry.last)
+    if reply.status == 410 and (past.status == 410 or "incomplete" in past.json()["as_of"] or trial.setup.get("short_memory")):
+        trial.verify("refused restore")
+        return "refused: not kept"
+    trial.require_done("restore-in-place", reply)
+    trial.replace_model(entry.image)
+    trial.record(step, "reload")
+    return "exact"
+
+
+@generator(3, needs="backups")
+def past_state(rng, trial):
+    return {"do": "restore-in-place", "as_of": rng.choice(trial.history).step}
+
+
 @generator(5, needs="backups")
 def backup_or_restore(rng, trial):
     if trial.backups and rng.random() < 0.5:

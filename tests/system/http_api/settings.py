@@ -20,8 +20,8 @@ from replication import snapshots
 from replication.upgrade import RELEASED, build_released
 
 Settings = dict[str, Any]
-INITIAL: Settings = {"foreign_keys": True, "size_limit": 0, "history": True, "changes": False, "concurrent": False}
-CHANGED: Settings = {"foreign_keys": False, "size_limit": 50 << 20, "history": False, "changes": True, "concurrent": True}
+INITIAL: Settings = {"foreign_keys": True, "size_limit": 0, "history": True, "changes": False, "concurrent": False, "read_only": False}
+CHANGED: Settings = {"foreign_keys": False, "size_limit": 50 << 20, "history": False, "changes": True, "concurrent": True, "read_only": True}
 OF_DEFAULT: Settings = {**CHANGED, "foreign_keys": True, "size_limit": 0}  # it begins without foreign keys, and has no limit
 
 
@@ -65,7 +65,7 @@ def forks_drops_and_restarts_keep_them(c: cases.Case) -> None:
     node = started(c)
     root, shop = Base(node), made(node, "shop")
     c.need(settings_of(node, "shop") == INITIAL, "this suite knows every setting, and its initial value")
-    configure(node, "shop", {**CHANGED, "history": True})
+    configure(node, "shop", {**CHANGED, "history": True, "read_only": False})
     configure(node, "default", OF_DEFAULT)
     index = shop.execute(WRITE, params="raft_index")["raft_index"]
     c.check(root.ask("POST", f"/databases/shop/fork/past?as_of={index}").status == 201, "a fork of a past state")
@@ -75,9 +75,9 @@ def forks_drops_and_restarts_keep_them(c: cases.Case) -> None:
     made(node, "plain")
     root.json("DELETE", "/databases/shop")
     root.json("POST", "/databases/shop/undrop")
-    forked = {**CHANGED, "changes": False}
+    forked = {**CHANGED, "changes": False, "read_only": False}
     wanted = {"default": OF_DEFAULT, "shop": CHANGED, "plain": INITIAL, "copy": forked, "past": {**forked, "history": True},
-              "second": {**OF_DEFAULT, "changes": False}, "other": {**forked, "concurrent": False, "size_limit": 0}}
+              "second": {**OF_DEFAULT, "changes": False, "read_only": False}, "other": {**forked, "concurrent": False, "size_limit": 0}}
     check_all(c, node, wanted, "after forks and an undrop")
     listed = {d["name"]: d.get("concurrent", False) for d in root.json("GET", "/databases")["databases"]}
     c.check(listed == {name: s["concurrent"] for name, s in wanted.items()}, f"the list: {listed}")
@@ -132,8 +132,8 @@ def rqctl_chooses_and_switches_them(c: cases.Case) -> None:
 def a_snapshot_keeps_them(c: cases.Case) -> None:
     node = c.started(1, ["-raft-log-keep-size", "65536", "-raft-snap", "5", "-raft-snap-int", "100ms"])[0]
     wanted = populate(node)
-    index = Base(node).execute(WRITE, params="raft_index")["raft_index"]
-    wait_for("the log to be dropped", 120, lambda: Base(node).execute(["INSERT INTO t(v) VALUES(?)", "x" * 50000]) and
+    index = Base(node, "plain").execute(WRITE, params="raft_index")["raft_index"]
+    wait_for("the log to be dropped", 120, lambda: Base(node, "plain").execute(["INSERT INTO t(v) VALUES(?)", "x" * 50000]) and
              snapshots.first_index(node) > index, 0.1)
     replica = c.node("replica", "-join", node.raft_address(), "-raft-non-voter")
     replica.wait_ready(120)
@@ -193,7 +193,7 @@ def a_backup_of_a_lone_database_keeps_its_switch(c: moments.Case) -> None:
 def a_continuous_backup_keeps_them(c: moments.Case) -> None:
     node = c.cluster(1)[0]
     wanted = populate(node)
-    index = Base(node).execute(WRITE, params="raft_index")["raft_index"]
+    index = Base(node, "plain").execute(WRITE, params="raft_index")["raft_index"]
     wait_for("the log", 120, lambda: c.stored_index() >= index)
     node.stop()
     check_restores(c, wanted, "--to-index", str(index))
