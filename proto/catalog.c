@@ -8,12 +8,14 @@
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/keyed_hash.h"
+#include "catalog_events.h"
 #include "log_entry.pb-c.h"
 #include "wire.h"
 
 void catalog_done(database_catalog *c) {
         free(c->entries);
         free(c->receipts);
+        rq_buf_done(&c->events);
         (void) access_catalog_release(c->access);
         *c = (database_catalog) {0};
 }
@@ -21,7 +23,8 @@ void catalog_done(database_catalog *c) {
 rq_err catalog_copy(const database_catalog *c, database_catalog *ret_copy) {
         catalog_entry *entries = calloc(c->count + 1, sizeof *entries);
         catalog_receipt *receipts = calloc(c->receipt_count + 1, sizeof *receipts);
-        if (entries == NULL || receipts == NULL) {
+        rq_buf events = {0};
+        if (entries == NULL || receipts == NULL || rq_buf_append_bytes(&events, rq_buf_bytes(&c->events)) < 0) {
                 free(entries);
                 free(receipts);
                 return RQ_ENOMEM;
@@ -33,6 +36,7 @@ rq_err catalog_copy(const database_catalog *c, database_catalog *ret_copy) {
         *ret_copy = *c;
         ret_copy->entries = entries;
         ret_copy->receipts = receipts;
+        ret_copy->events = events;
         ret_copy->capacity = c->count + 1;
         ret_copy->access = access_catalog_share(c->access);
         return RQ_OK;
@@ -666,6 +670,8 @@ rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes 
         if (asked != NULL && r >= 0 && outcome.error == ERROR_NONE && !outcome.repeated && has_rules_0_5(&ch)) {
                 note_name_holder(&ch);
                 r = update_receipts(&ch);
+                if (r >= 0 && outcome.number != 0 && header->feature_level >= CATALOG_RULES_0_6)
+                        r = catalog_events_add(c, header->index, asked->operation, outcome.number, asked->name);
         }
         rq__catalog_change__free_unpacked(asked, &allocator);
         if (r < 0)

@@ -51,6 +51,7 @@ typedef struct database_catalog {
         access_catalog *access; /* NULL: the cluster has never had one */
         catalog_receipt *receipts; /* in log order */
         size_t receipt_count;
+        rq_buf events;             /* catalog_events.h */
         steady_clock clock;
         uint64_t clock_reset_term; /* as in Catalog */
         uint64_t purged_index;     /* likewise */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/checksum.h"
+#include "catalog_events.h"
 
 /* Release 0.4 would ignore an access catalog and serve the data to everybody, so it must refuse such a file. Likewise,
  * release 0.5 would ignore the jumps of the clock, and delete what they protect. */
@@ -170,6 +171,8 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
         }
         for (size_t i = 0; i < m->n_databases && r >= 0; i++)
                 r = take_entry(&c, m->databases[i]);
+        if (r >= 0)
+                r = catalog_events_unpack(&c, m);
         if (r >= 0 && with_access && m->access != NULL)
                 r = m->access->index > 0 && m->access->index <= m->index ? access_catalog_from(m->access, &c.access)
                                                                          : RQ_ECORRUPT;
@@ -198,6 +201,8 @@ rq_err catalog_encode(const database_catalog *c, rq_buf *out) {
                 r = append_access(c, 0, true, out);
         for (size_t i = 0; i < c->receipt_count && r >= 0; i++)
                 r = append_receipt(&c->receipts[i], out);
+        if (r >= 0)
+                r = catalog_events_pack(c, out);
         if (r >= 0 && has_clock(c))
                 r = append_clock(c, out);
         if (r >= 0)

@@ -36,6 +36,16 @@ static bool cannot_continue(const slot *s) {
         return s->phase == SLOT_FAILED || s->blocked_by != RQ_OK || status.condition != APPLY_WORKING;
 }
 
+registry_progress registry_progress_of(const registry *r, const catalog_entry *entry) {
+        slot *s = slot_find(r, entry->number);
+        if (s == NULL)
+                return (registry_progress) { .last_index = entry->durable_index, .reached_index = r->catalog->index };
+        return (registry_progress) {
+                .last_index = s->applied_index, .reached_index = lower(slot_reached(s), r->catalog->index),
+                .is_stuck = slot_is_busy(s) && cannot_continue(s), .db = slot_has_writer(s) ? &s->db : NULL,
+        };
+}
+
 static bool catches_up(const slot *s, uint64_t index) {
         if (s == NULL || slot_reached(s) >= index || cannot_continue(s))
                 return false;

@@ -103,6 +103,15 @@ const char *registry_waits_for(const database_use *use);
 uint64_t registry_reached_index(const registry *r, uint64_t number);
 uint64_t registry_visible_index(const registry *r, uint64_t number);
 
+/* How far a database has got, without opening it. */
+typedef struct registry_progress {
+        uint64_t last_index;    /* of its last applied entry */
+        uint64_t reached_index;
+        bool is_stuck;          /* it has unapplied entries, and cannot continue by itself */
+        database *db;           /* valid for this turn of the loop. NULL: no writer has it, and its files are synced */
+} registry_progress;
+registry_progress registry_progress_of(const registry *r, const catalog_entry *entry);
+
 uint64_t registry_queued_bytes(const registry *r, uint64_t number);
 
 /* For readiness. A database *catches up* if it is live, lacks an entry up to index, and can continue by itself. */
