@@ -299,7 +299,7 @@ static const struct {
         SCOPE(catalog_switch, DATABASE),  SCOPE(branch_list, DATABASE),
         SCOPE(home, NODE),                SCOPE(console_bare, NODE),
         SCOPE(console, NODE),             SCOPE(console_rights, NODE),
-        SCOPE(restore, DATABASE),         SCOPE(usage, NODE),
+        SCOPE(restore, DATABASE),         SCOPE(usage, DATABASE),
 #undef SCOPE
 };
 

@@ -117,7 +117,7 @@ def rqctl_chooses_and_switches_them(c: cases.Case) -> None:
                   "concurrent default on", "fork shop slow", "concurrent slow off"):
         code, said = rqctl(c, node, "database", *words.split())
         c.check(code == 0, f"{words}: {said}")
-    c.check(settings_of(node, "shop") == {**CHANGED, "history": True, "changes": False}, "the options of create")
+    c.check(settings_of(node, "shop") == {**CHANGED, "history": True, "changes": False, "read_only": False}, "the options of create")
     c.check(settings_of(node, "plain") == INITIAL, "no options")
     lines = rqctl(c, node, "database", "list")[1].splitlines()
     c.check([line.strip("|│ ").split()[0] for line in lines if "concurrent" in line] == ["default", "shop", "fast"], f"the list: {lines}")
