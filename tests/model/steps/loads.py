@@ -179,7 +179,7 @@ def restore_in_place(trial, step):
 
 @generator(3, needs="backups")
 def past_state(rng, trial):
-    return {"do": "restore-in-place", "as_of": rng.choice(trial.history).step}
+    return {"do": "restore-in-place", "as_of": rng.choice(trial.history).id}
 
 
 @generator(5, needs="backups")
