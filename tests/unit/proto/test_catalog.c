@@ -9,6 +9,7 @@
 
 #include "base/cleanup.h"
 #include "catalog.h"
+#include "load_chunk.h"
 
 #define OP(name) RQ__CATALOG_CHANGE__OPERATION__##name
 #define DAY_US (UINT64_C(86400) * 1000 * 1000)
@@ -357,6 +358,7 @@ static void test_a_reset_keeps_the_order_and_the_periods_of_drops(void **state) 
         apply_at(&c, 0, 160, OP(UNDROP), "a", 0);
         assert_int_equal(outcome.number, 3);
         apply_at(&c, 170, YEAR_US, OP(SET_CLOCK), "", 0);
+        rq_buf_done(&c.events); /* catalog-purged-v1.bin is their sample */
         assert_int_equal(catalog_encode(&c, &bytes), RQ_OK);
         assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-v3.bin")));
 }
@@ -377,7 +379,7 @@ static void test_switches(void **state) {
         assert_int_equal(c.switches_hash, 0);
 
         level = CATALOG_RULES_0_6;
-        expect(NONE, CREATE, "new", .on = UINT32_MAX);
+        expect(NONE, CREATE, "new", .on = ~setting_bit(DB_SETTING_READ_ONLY));
         expect(NONE, SET_SWITCHES, "default", .on = bit);
         expect(NO_DATABASE, SET_SWITCHES, "old", .on = bit, .number = 4);
         const uint64_t hash = c.switches_hash;
@@ -396,6 +398,35 @@ static void test_switches(void **state) {
         assert_int_equal(c.switches_hash, 0);
 }
 
+static void test_purges_and_read_only_are_stored(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        (void) state;
+        for (level = CATALOG_RULES_0_5; level <= CATALOG_RULES_0_6; level++) {
+                assert_int_equal(c.purged_index, 0);
+                expect(NONE, CREATE, "gone");
+                expect(NONE, DROP, "gone");
+                expect(NONE, PURGE, "gone");
+        }
+        level = CATALOG_RULES_0_6;
+        expect(NONE, CREATE, "unpaid", .on = setting_bit(DB_SETTING_READ_ONLY));
+        expect(NONE, PURGE, "");
+        reload(&c);
+        assert_int_equal(c.purged_index, 6);
+        assert_true(catalog_has_switch(&c, 7, DB_SETTING_READ_ONLY));
+        assert_false(catalog_has_switch(&c, DEFAULT_DATABASE, DB_SETTING_READ_ONLY));
+        assert_int_equal(catalog_encode(&c, &bytes), RQ_OK);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-purged-v1.bin")));
+
+        uint8_t head[LOAD_CHUNK_HEADER_BYTES];
+        load_chunk chunk;
+        rq_bytes data;
+        const rq_bytes sample = golden("load-chunk-read-only-v1.bin");
+        assert_true(load_chunk_decode(sample, &chunk, &data) == RQ_OK && chunk.ignores_read_only && data.size == 4);
+        load_chunk_encode(head, &chunk);
+        assert_memory_equal(head, sample.data, sizeof head);
+}
+
 #define with_rules_0_5(test) cmocka_unit_test_setup_teardown(test, use_rules_0_5, use_rules_0_4)
 
 int main(void) {
@@ -408,6 +439,7 @@ int main(void) {
                 cmocka_unit_test(test_old_entries_keep_their_outcome),
                 with_rules_0_5(test_receipts_outlive_a_purge),
                 with_rules_0_5(test_only_a_completed_change_has_a_receipt),
+                with_rules_0_5(test_purges_and_read_only_are_stored),
                 with_rules_0_5(test_receipts_are_bounded),
                 with_rules_0_5(test_a_name_that_changes_hands),
                 with_rules_0_5(test_switches),
