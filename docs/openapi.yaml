@@ -386,6 +386,32 @@ paths:
         '421': {description: The session is at another node}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
+  /changes:
+    get:
+      operationId: readAllChanges
+      summary: Follow the changes of all databases
+      security: [{basic: [query, past]}, {token: [query, past]}]
+      parameters:
+        - {$ref: '#/components/parameters/databases'}
+        - {$ref: '#/components/parameters/from'}
+        - {$ref: '#/components/parameters/tables'}
+        - {$ref: '#/components/parameters/row_ids_only'}
+        - {$ref: '#/components/parameters/once'}
+        - {$ref: '#/components/parameters/changes_format'}
+        - {$ref: '#/components/parameters/min_index'}
+        - {$ref: '#/components/parameters/Last-Event-ID'}
+      responses:
+        '200':
+          description: One JSON object a line, or server-sent events, without end
+          content:
+            application/x-ndjson: {}
+            text/event-stream: {}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '409': {description: A member runs a version before 0.6}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '501': {$ref: '#/components/responses/Older'}
+        '503': {$ref: '#/components/responses/Unavailable'}
   /db/changes:
     get:
       operationId: readChanges
@@ -3169,6 +3195,11 @@ components:
       in: query
       description: Only these tables. Write a comma in a name as %2C
       schema: {type: string, examples: ['users,orders']}
+    databases:
+      name: databases
+      in: query
+      description: Only the databases that match this shell-style pattern
+      schema: {type: string, examples: ['shop-*']}
     from:
       name: from
       in: query

@@ -63,6 +63,7 @@ struct sender {
         size_t sent_count;
         bool is_stale;        /* what becomes of them is of a time before */
         bool is_unmarked;
+        bool has_taken;       /* a response, since this node leads. A later gap of one database moves no leader */
         noted_place noted;    /* as it was read when this node came to lead; which nodes lack changes counts */
         uint64_t handover_until_us; /* another node may be about to lead; 0: none is */
         char *heir;           /* that one */
@@ -166,6 +167,7 @@ static void begin(sender *s, const noted_place *noted) {
         s->from = s->view.delivered = place;
         s->marked = noted->place;
         s->is_unmarked = knows;
+        s->has_taken = false;
         s->looked_us = rq_clock_mono_us();
         s->mark_due_us = s->looked_us + s->o.config->watermark_us;
         s->view.sends = true;
@@ -347,6 +349,9 @@ static rq_err tell_gap(sender *s, uint64_t oldest) {
 }
 
 static rq_err take(sender *s, const change_feed_answer *answer) {
+        if (answer->lacks_changes)
+                rq_log_event(LOG_ERR, RQ_MSG_CDC_GAP, "Changes from index %" PRIu64 " on are missing in some databases."
+                                                      " The receiver gets a GAP event for each", s->from.index);
         rq_err r = answer->outcome == FEED_GONE || begins_anew(s) ? tell_gap(s, answer->oldest) : RQ_OK;
         const bool is_empty = change_queue_bytes(&s->queue) == 0;
         if (r < 0 || answer->outcome == FEED_GONE)
@@ -364,6 +369,11 @@ static void on_changes(void *arg, const change_feed_answer *answer) {
         if (answer->outcome == FEED_NO_DATABASE || answer->outcome == FEED_RETRY) {
                 if (answer->outcome == FEED_NO_DATABASE)
                         stop_sending(s);
+                if (answer->lines.size > 0) {
+                        (void) snprintf(s->view.problem, sizeof s->view.problem, "%.*s", (int) answer->lines.size,
+                                        (const char *) answer->lines.data);
+                        settle(s);
+                }
                 rq_timer_set(&s->again, AGAIN_US);
                 return;
         }
@@ -387,8 +397,12 @@ static void on_changes(void *arg, const change_feed_answer *answer) {
                 rq_timer_set(&s->again, AGAIN_US);
                 return;
         }
-        if (answer->outcome == FEED_GONE && is_same(s->from, s->noted.place) && hand_over(s))
+        if ((answer->outcome == FEED_GONE || (answer->lacks_changes && !s->has_taken)) &&
+            is_same(s->from, s->noted.place) && hand_over(s)) {
+                change_feed_forget(s->feed);
                 return;
+        }
+        s->has_taken = true;
         /* Noted at once: another node may have begun to keep changes later. But not before the receiver knows that it
          * has to read the tables anew: the place of the other cluster says so to the next leader, too. */
         if (s->view.delivered.index == 0 && !s->noted.is_others) {
@@ -401,6 +415,7 @@ static void on_changes(void *arg, const change_feed_answer *answer) {
         if (r < 0) { /* it is asked again from the last place that is known */
                 (void) rq_log_error(r, "Cannot take changes from the store");
                 change_queue_done(&s->queue);
+                change_feed_forget(s->feed);
                 s->from = *sent_end(s);
                 rq_timer_set(&s->again, AGAIN_US);
                 return;

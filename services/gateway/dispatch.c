@@ -175,7 +175,7 @@ static bool new_exchange(gateway *gw, http_conn *conn, const endpoint *e, const 
                          exchange **ret_exchange) {
         const http_request *request = http_conn_request(conn);
         if (drain_refuses(gw, request, e) && !named_transaction(gw, p->named, NULL)) {
-                if (e->functions == &changes_endpoint && changes_wants_events(request, p)) {
+                if (changes_is_stream(e->functions) && changes_wants_events(request, p)) {
                         changes_send_back(conn, ERROR_STOPPING);
                         return false;
                 }
@@ -277,7 +277,7 @@ static void on_database_known(exchange *ex, const failure_answer *refusal) {
                     ex->endpoint->functions != &readyz_endpoint)
                         ex->params.database = DEFAULT_DATABASE;
                 begin_endpoint(ex);
-        } else if (refusal->status == 503 && ex->endpoint->functions == &changes_endpoint &&
+        } else if (refusal->status == 503 && changes_is_stream(ex->endpoint->functions) &&
                    changes_wants_events(http_conn_request(conn), &ex->params)) {
                 exchange_free(ex);
                 changes_send_back(conn, refusal->error);

@@ -7,6 +7,7 @@
 #include "base/cleanup.h"
 #include "catalog.h"
 #include "config/pattern.h"
+#include "database_pattern.h"
 #include "json/settings.h"
 
 #define complain(problem, ...) (rq_buf_printf(problem, __VA_ARGS__) < 0 ? RQ_ENOMEM : RQ_ECONFIG)
@@ -71,10 +72,25 @@ static rq_err read_filter(values *v, cdc_config *c) {
         return r;
 }
 
+/* Without all events, a load or a drop would go unnoticed. */
+static rq_err read_events(values *v, cdc_config *c) {
+        rq_err r = value_text(v, "databases", &c->databases);
+        c->all_events = c->databases != NULL;
+        if (r >= 0)
+                r = value_bool(v, "all_events", &c->all_events);
+        if (r < 0 || c->databases == NULL)
+                return r;
+        if (!database_pattern_is_valid(rq_bytes_text(c->databases)))
+                return value_complain(v, "databases", DATABASE_PATTERN_RULE);
+        return c->all_events ? RQ_OK : value_complain(v, "all_events", "cannot be false with \"databases\"");
+}
+
 static rq_err read_database(values *v, cdc_config *c) {
         const rq_err r = value_text(v, "database", &c->database);
         if (r < 0 || c->database == NULL)
                 return r;
+        if (c->databases != NULL)
+                return value_complain(v, "database", "cannot be combined with \"databases\": remove one of them");
         if (!database_name_is_valid(c->database))
                 return value_complain(v, "database", "must have 1 to %d of the characters a-z, 0-9, - and _",
                                       DATABASE_NAME_BYTES_MAX);
@@ -152,7 +168,7 @@ static rq_err read_keys(values *v, cdc_config *c) {
         if (r >= 0)
                 r = value_bool(v, "row_ids_only", &c->row_ids_only);
         if (r >= 0)
-                r = value_bool(v, "all_events", &c->all_events);
+                r = read_events(v, c);
         if (r >= 0)
                 r = value_text(v, "signature_key_file", &c->signature_key_file);
         if (r >= 0)
@@ -201,7 +217,7 @@ cdc_config *cdc_config_free(cdc_config *c) {
         if (c == NULL)
                 return NULL;
         char *const texts[] = { c->endpoint, c->shown, c->warning, c->service_id, c->ca_file, c->cert_file,
-                                c->key_file, c->server_name, c->signature_key_file, c->database };
+                                c->key_file, c->server_name, c->signature_key_file, c->database, c->databases };
         for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
                 free(texts[i]);
         if (c->filters)

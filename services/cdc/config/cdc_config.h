@@ -18,6 +18,7 @@ typedef struct cdc_config {
         char *warning;               /* for the log; NULL: none */
         char *service_id;
         char *database;              /* its name; NULL: the default database */
+        char *databases;             /* a pattern, in place of that */
         bool row_ids_only, all_events;
         bool filters;                /* only tables that table_filter matches */
         regex_t table_filter;

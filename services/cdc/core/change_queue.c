@@ -26,6 +26,7 @@ void change_queue_done(change_queue *q) {
 typedef struct line_head {
         change_place place;
         uint64_t ms;
+        bool is_write;
         size_t size; /* up to the first event */
 } line_head;
 
@@ -45,14 +46,17 @@ static bool read_number(rq_bytes line, size_t *at, const char *key, uint64_t *re
         return true;
 }
 
-/* {"index":5,"sequence":2,"commit_timestamp":17,"events":[ with a sequence if it isn't 0. */
+/* {"index":5,"database":"shop","sequence":2,"commit_timestamp":17,"events":[ of which the middle three are optional. */
 static bool read_head(rq_bytes line, line_head *ret) {
         *ret = (line_head) {0};
         if (!read_number(line, &ret->size, "{\"index\":", &ret->place.index))
                 return false;
+        if (read_text(line, &ret->size, ",\"database\":\""))
+                while (ret->size < line.size && line.data[ret->size++] != '"')
+                        continue;
         (void) read_number(line, &ret->size, ",\"sequence\":", &ret->place.sequence);
-        return read_number(line, &ret->size, ",\"commit_timestamp\":", &ret->ms) &&
-               read_text(line, &ret->size, ",\"events\":[");
+        ret->is_write = read_number(line, &ret->size, ",\"commit_timestamp\":", &ret->ms);
+        return read_text(line, &ret->size, ",\"events\":[");
 }
 
 /* --- lines in --------------------------------------------------------------------------------- */
@@ -97,7 +101,7 @@ static rq_err add_line(change_queue *q, rq_bytes line) {
         rq_err r = rq_buf_reserve(&q->lines, line.size + 1);
         if (r < 0)
                 return r;
-        if (continues(q, head.place.index, line.size)) {
+        if (head.is_write && continues(q, head.place.index, line.size)) {
                 q->lines.size -= sizeof end - 1;
                 q->lines.data[q->lines.size++] = ',';
                 line = rq_bytes_of(line.data + head.size, line.size - head.size);
@@ -105,7 +109,7 @@ static rq_err add_line(change_queue *q, rq_bytes line) {
                 set_next(q, head.place);
                 r = rq_buf_append(&q->ends, &added, sizeof added);
                 q->last_at = q->lines.size;
-                q->last_index = head.place.index;
+                q->last_index = head.is_write ? head.place.index : 0;
         }
         if (r >= 0)
                 r = rq_buf_append_bytes(&q->lines, line);

@@ -21,7 +21,7 @@ typedef struct change_queue {
         size_t sent;        /* bytes of lines that were taken */
         size_t first;       /* end of the first line that wasn't taken */
         size_t last_at;     /* where the last line begins */
-        uint64_t last_index; /* its entry */
+        uint64_t last_index; /* its entry; 0: it takes no further events */
         bool goes_on;       /* the last line waits for more of its entry */
 } change_queue;
 

@@ -18,6 +18,7 @@ struct change_feed {
         change_feed_options o;
         ipc_dealer *store;
         uint64_t request_id;
+        uint64_t continuation; /* as in Changes */
         bool asked, looks; /* a question is open; it is FEED_LOOK */
         rq_buf lines;
 };
@@ -27,6 +28,7 @@ static feed_outcome outcome_of(const change_feed *f, Rq__Changes__Outcome outcom
                : outcome == RQ__CHANGES__OUTCOME__GONE        ? FEED_GONE
                : outcome == RQ__CHANGES__OUTCOME__NO_DATABASE ? FEED_NO_DATABASE
                : outcome == RQ__CHANGES__OUTCOME__RETRY       ? FEED_RETRY
+               : outcome == RQ__CHANGES__OUTCOME__REFUSED     ? FEED_RETRY
                : f->looks                                     ? FEED_LOOKED
                                                               : FEED_READ;
 }
@@ -41,11 +43,17 @@ static rq_err on_changes(void *arg, const ipc_frame *frame) {
                 .outcome = outcome_of(f, m->outcome),
                 .next = { .index = m->next_index, .sequence = m->next_sequence },
                 .oldest = m->oldest_index, .applied = m->applied_index, .lines = frame->payload,
+                .lacks_changes = m->lacks_changes,
         };
+        if (f->o.config->databases != NULL && m->continuation == 0)
+                answer = (change_feed_answer) { .outcome = FEED_RETRY,
+                                                .lines = rq_bytes_text("rq-store is of an older version: restart it") };
+        if (is_known && is_last && answer.outcome == FEED_READ)
+                f->continuation = m->continuation;
         rq__changes__free_unpacked(m, NULL);
         if (!is_known)
                 return RQ_OK;
-        if (!is_last || f->lines.size > 0 || f->o.config->filters) {
+        if (answer.outcome == FEED_READ && (!is_last || f->lines.size > 0 || f->o.config->filters)) {
                 rq_err r = rq_buf_append_bytes(&f->lines, frame->payload);
                 if (r >= 0 && is_last && f->o.config->filters)
                         r = table_filter_lines(&f->o.config->table_filter, &f->lines);
@@ -73,7 +81,7 @@ static void on_up(void *arg, ipc_role peer) {
 static void on_down(void *arg, ipc_role peer) {
         change_feed *f = arg;
         (void) peer;
-        f->asked = false;
+        change_feed_forget(f);
         tell_link(f);
 }
 
@@ -88,6 +96,8 @@ void change_feed_ask(change_feed *f, uint64_t database, change_place from, feed_
         body.max_bytes = ASKED_BYTES;
         body.wait_us = question == FEED_WAIT ? WAIT_US : 0;
         body.newest = f->looks = question == FEED_LOOK;
+        body.databases = f->o.config->databases ?: body.databases;
+        body.continuation = f->continuation;
         body.row_ids_only = f->o.config->row_ids_only;
         body.as_rqlite = !f->o.config->all_events;
         f->lines.size = 0;
@@ -95,7 +105,10 @@ void change_feed_ask(change_feed *f, uint64_t database, change_place from, feed_
                                    rq_bytes_of(packed, rq__changes_read__pack(&body, packed)), (rq_bytes) {0}) >= 0;
 }
 
-void change_feed_forget(change_feed *f) { f->asked = false; }
+void change_feed_forget(change_feed *f) {
+        f->asked = false;
+        f->continuation = 0;
+}
 
 rq_err change_feed_new(const change_feed_options *options, change_feed **ret_feed) {
         static const ipc_dealer_rule rules[] = {

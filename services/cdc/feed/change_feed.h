@@ -12,10 +12,11 @@ typedef enum feed_outcome { FEED_READ, FEED_OFF, FEED_GONE, FEED_LOOKED, FEED_NO
 
 typedef struct change_feed_answer {
         feed_outcome outcome;
-        rq_bytes lines;      /* borrowed */
+        rq_bytes lines;      /* borrowed. With FEED_RETRY: the reason, if the operator should see it */
         change_place next;   /* where to go on */
         uint64_t oldest;     /* the first entry whose changes are there */
         uint64_t applied;    /* the last entry that the store has applied */
+        bool lacks_changes;  /* the lines report a gap that another node may not have */
 } change_feed_answer;
 
 typedef struct change_feed_options {
@@ -39,6 +40,7 @@ typedef enum feed_question {
 
 /* Asks for changes from there on. No effect while a question is open or the store can't be asked. */
 void change_feed_ask(change_feed *f, uint64_t database, change_place from, feed_question question);
-void change_feed_forget(change_feed *f); /* the answer to what was asked isn't wanted any more */
+/* The open question's response isn't wanted, and the next question doesn't continue after the last response. */
+void change_feed_forget(change_feed *f);
 
 #endif

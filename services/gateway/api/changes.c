@@ -4,7 +4,10 @@
  *   PUT     changes are kept from now on, on all nodes
  *   DELETE  they aren't any more
  *
+ * GET /changes is the same stream for all databases, which the store merges.
+ *
  * The store is asked for one batch after the other. The next one is asked for when the client has taken the last. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "api/changes.h"
@@ -14,6 +17,7 @@
 #include "cluster/backend_results.h"
 #include "cluster/change_tables.h"
 #include "cluster/cluster_switch.h"
+#include "database_pattern.h"
 #include "request/audit.h"
 #include "request/endpoint.h"
 #include "request/permit.h"
@@ -34,15 +38,18 @@ enum {
 #define NDJSON "application/x-ndjson; charset=utf-8"
 #define EVENTS "text/event-stream; charset=utf-8"
 #define CHANGES_UNBUFFERED "X-Accel-Buffering: no\r\n" /* nginx would keep the changes until it has many */
+#define POSITION_LINE "{\"index\":%llu,\"events\":[],\"position\":\"%s\"}\n"
 #define DROPPED_TEXT "the database was dropped"
 #define CHANGES_COME_BACK "retry: 1000\n\n"
 
 typedef struct changes_request {
         uint64_t next_index, next_sequence; /* index 0: from now on */
         uint64_t rights_index;              /* the catalog index of the rights in the last question */
+        uint64_t continuation;              /* as in Changes */
+        uint64_t last_index;                /* of a merged stream with `once`: where the log ended when it began */
         uint32_t select_losses;             /* of those rights */
         bool begun, events, known, goes_on;
-        bool newest;
+        bool newest, is_merged;
         bool caught_up; /* this node has applied all that was committed when the request came */
 } changes_request;
 
@@ -112,11 +119,17 @@ static void refuse(exchange *ex, refusal why, const char *text, uint64_t oldest)
                 http_answer(conn, &head, bytes, (rq_bytes) {0});
 }
 
+/* NULL: the user may read all tables of the stream. */
+static const database_rights *table_rights(exchange *ex) {
+        const changes_request *r = exchange_own(ex);
+        return r->is_merged ? NULL : ex->rights;
+}
+
 /* A user must be able to read some table, and each one that the request names. Otherwise it would wait in vain. */
 static bool may_read(exchange *ex, uint64_t now_us, failure_answer *ret_refusal) {
         if (!permit_check(ex, now_us, ret_refusal))
                 return false;
-        const database_rights *there = ex->rights;
+        const database_rights *there = table_rights(ex);
         if (there != NULL && !there->may_select) {
                 *ret_refusal = permit_deny(ex->identity, "the privilege select on any table of the database %s",
                                            there->name.text);
@@ -136,7 +149,7 @@ static bool may_read(exchange *ex, uint64_t now_us, failure_answer *ret_refusal)
 /* Continuing without a table would make the consumer miss its changes unnoticed. With `tables`, may_read() decides. */
 static bool has_all_its_tables(exchange *ex, failure_answer *ret_refusal) {
         const changes_request *r = exchange_own(ex);
-        if (ex->rights == NULL || !r->begun || ex->params.tables.size > 0 ||
+        if (table_rights(ex) == NULL || !r->begun || ex->params.tables.size > 0 ||
             ex->rights->select_losses == r->select_losses)
                 return true;
         *ret_refusal = permit_deny(ex->identity, "the privilege select on a table of this stream, because it was "
@@ -170,10 +183,16 @@ static bool predates_database(const exchange *ex, uint64_t index) { return index
  * of NDJSON has no words for its place, and there is none. */
 static void tell_alive(exchange *ex, uint64_t next_index, uint64_t next_sequence) {
         const changes_request *r = exchange_own(ex);
-        char line[LINE_BYTES];
+        char line[2 * LINE_BYTES];
         const unsigned long long seen = next_index > 0 ? next_index - 1 : 0;
         int size = 0;
-        if (r->events && next_sequence > 0)
+        if (r->is_merged) {
+                char position[LINE_BYTES / 3];
+                (void) snprintf(position, sizeof position, "%" PRIu64 ".%" PRIu64, next_index, next_sequence);
+                size = r->events ? snprintf(line, sizeof line, "data: " POSITION_LINE "id: %s\n\n", seen, position,
+                                            position)
+                                 : snprintf(line, sizeof line, POSITION_LINE, seen, position);
+        } else if (r->events && next_sequence > 0)
                 size = snprintf(line, sizeof line, "id: %llu.%llu\n\n", (unsigned long long) next_index,
                                 (unsigned long long) next_sequence);
         else if (r->events)
@@ -192,13 +211,31 @@ static void begin_answer(exchange *ex) {
         if (r->begun)
                 return;
         /* Lets rq-proxy notice a revocation that happens while it resumes the stream. */
-        if (ex->rights != NULL && (ex->rights->now.database & PRIVILEGE_SELECT) == 0 && ex->params.tables.size == 0)
+        if (table_rights(ex) != NULL && (ex->rights->now.database & PRIVILEGE_SELECT) == 0 &&
+            ex->params.tables.size == 0)
                 (void) snprintf(fields, sizeof fields, CHANGES_UNBUFFERED "X-Rq-Revoked-Index: %llu\r\n",
                                 (unsigned long long) identity_revoked_index(ex->identity));
         r->begun = true;
         http_answer_begin(ex->conn, &head);
         if (r->events) /* a browser that lost its connection comes back after a second */
                 http_answer_piece(ex->conn, rq_bytes_text(CHANGES_COME_BACK));
+}
+
+static void continue_merged(exchange *ex, const Rq__Changes *m, bool has_lines) {
+        changes_request *r = exchange_own(ex);
+        r->next_index = m->next_index;
+        r->next_sequence = m->next_sequence;
+        r->continuation = m->continuation;
+        r->newest = false;
+        if (ex->params.once && r->last_index == 0)
+                r->last_index = m->applied_index;
+        const bool is_complete = ex->params.once && r->next_index > r->last_index;
+        if (!has_lines || is_complete)
+                tell_alive(ex, r->next_index, r->next_sequence);
+        if (is_complete)
+                end(ex, (rq_bytes) {0});
+        else
+                ask(ex);
 }
 
 static void on_read(exchange *ex, const Rq__Changes *m, rq_bytes lines) {
@@ -211,6 +248,10 @@ static void on_read(exchange *ex, const Rq__Changes *m, rq_bytes lines) {
         r->goes_on = m->more;
         if (m->more) {
                 await_next_part(ex);
+                return;
+        }
+        if (r->is_merged) {
+                continue_merged(ex, m, lines.size > 0);
                 return;
         }
         /* A new consumer needs a position that it can resume from, also before the first write after an undrop. */
@@ -256,13 +297,23 @@ static void on_min_index(exchange *ex, unsigned status, rq_bytes result) {
                 refuse(ex, behind, "this node has not reached min_index, or is in another epoch: ask another one", 0);
 }
 
+static void pass_refusal(exchange *ex, rq_bytes reason) {
+        char text[FAILURE_TEXT_BYTES];
+        (void) snprintf(text, sizeof text, "%.*s", (int) reason.size, (const char *) reason.data);
+        refuse(ex, no_store, text, 0);
+}
+
 static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
         const changes_request *r = exchange_own(ex);
         Rq__Changes *m = rq__changes__unpack(NULL, frame->body.size, frame->body.data);
         (void) link;
         if (m == NULL)
                 return RQ_EPROTO;
-        if (m->outcome == RQ__CHANGES__OUTCOME__NO_DATABASE)
+        if (r->is_merged && m->continuation == 0)
+                refuse(ex, old, "rq-store is of an older version: restart it", 0);
+        else if (m->outcome == RQ__CHANGES__OUTCOME__REFUSED)
+                pass_refusal(ex, frame->payload);
+        else if (m->outcome == RQ__CHANGES__OUTCOME__NO_DATABASE)
                 refuse(ex, no_database, DROPPED_TEXT, 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__RETRY)
                 wait_for_database(ex);
@@ -342,10 +393,17 @@ static void on_link_down(exchange *ex, ipc_role role) {
 static rq_err send_ask(exchange *ex, ipc_link *store) {
         changes_request *r = exchange_own(ex);
         Rq__ChangesRead m = RQ__CHANGES_READ__INIT;
+        char pattern[DATABASE_PATTERN_BYTES_MAX + 1] = "";
+        if (r->is_merged)
+                memcpy(pattern, ex->params.databases.data, ex->params.databases.size);
+        m.databases = pattern;
+        m.continuation = r->continuation;
+        m.last_index = r->last_index;
         m.from_index = r->next_index;
         m.from_sequence = r->next_sequence;
         m.newest = r->newest;
-        m.wait_us = r->begun && !ex->params.once ? HEARTBEAT_US : 0; /* a refusal comes before the head of the answer */
+        /* A refusal comes before the head of the response. */
+        m.wait_us = r->begun && (!ex->params.once || r->is_merged) ? HEARTBEAT_US : 0;
         m.row_ids_only = ex->params.row_ids_only;
         m.server_sent = r->events;
         r->rights_index = ex->rights != NULL ? ex->rights->now.catalog_index : 0;
@@ -384,7 +442,8 @@ static void recheck(exchange *ex, uint64_t now_us) {
         failure_answer denial;
         if (!exchange_waits_for(ex, &for_changes) && !exchange_waits_for(ex, &for_client))
                 return; /* ask() follows soon */
-        if (!may_read(ex, now_us, &denial) || (!r->goes_on && ex->rights->now.catalog_index != r->rights_index))
+        if (!may_read(ex, now_us, &denial) ||
+            (!r->goes_on && !r->is_merged && ex->rights->now.catalog_index != r->rights_index))
                 again(ex);
 }
 
@@ -460,8 +519,18 @@ static void read_changes(exchange *ex) {
                 api_refuse_invalid(ex, "fmt is ndjson or sse");
                 return;
         }
+        if (ex->params.databases.size > 0 && !r->is_merged) {
+                api_refuse_invalid(ex, "this is the stream of one database: use /changes?databases=PATTERN");
+                return;
+        }
         if (!change_tables_fit(ex->params.tables)) {
                 api_refuse_invalid(ex, CHANGE_TABLES_TOO_MANY);
+                return;
+        }
+        /* A restarted node may not know the feature level yet, and must not refuse those who resume. */
+        if (r->is_merged && r->next_index == 0 && ex->gw->node.known &&
+            ex->gw->node.feature_level < CATALOG_RULES_0_6) {
+                api_refuse(ex, 409, ERROR_UPGRADE_PENDING, "this needs version 0.6 on all members: upgrade them first");
                 return;
         }
         if (is_foreign(ex, r->next_index)) {
@@ -505,6 +574,17 @@ static void read_branch(exchange *ex) {
         read_changes(ex);
 }
 
+static void read_all(exchange *ex) {
+        changes_request *r = exchange_own(ex);
+        r->is_merged = true;
+        if (ex->params.databases.data == NULL)
+                ex->params.databases = rq_bytes_text("*");
+        if (!database_pattern_is_valid(ex->params.databases) || ex->params.misplaced_name.size > 0)
+                api_refuse_invalid(ex, "databases " DATABASE_PATTERN_RULE);
+        else
+                read_changes(ex);
+}
+
 static void gone(exchange *ex) {
         if (exchange_waits_for(ex, &for_changes))
                 backend_cancel(ex->gw, ex->id);
@@ -516,6 +596,12 @@ static void gone(exchange *ex) {
 
 const endpoint_functions changes_endpoint = { .complete = complete, .drained = drained, .gone = gone,
                                               .end = end_early, .recheck = recheck };
+const endpoint_functions all_changes_endpoint = { .complete = read_all, .drained = drained, .gone = gone,
+                                                  .end = end_early, .recheck = recheck };
 const endpoint_functions changes_switch_endpoint = { .complete = complete, .gone = gone };
 const endpoint_functions branch_changes_endpoint = { .complete = read_branch, .drained = drained, .gone = gone,
                                                      .end = end_early, .recheck = recheck };
+
+bool changes_is_stream(const endpoint_functions *functions) {
+        return functions == &changes_endpoint || functions == &all_changes_endpoint;
+}

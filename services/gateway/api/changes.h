@@ -6,8 +6,9 @@
 #include "core/params.h"
 #include "server/http_conn.h"
 
-extern const struct endpoint_functions changes_endpoint;
+struct endpoint_functions;
 
+bool changes_is_stream(const struct endpoint_functions *functions);
 bool changes_wants_events(const http_request *request, const params *p);
 void changes_send_back(http_conn *conn, error_code why);
 

@@ -60,6 +60,8 @@
             MAY(QUERY),                  GRANT,                   TEXT, BODY_NONE, NOTHING)         \
         ROW(changes_switch,          "/db/changes",           EXACT,  PUT | DELETE,                 \
             MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
+        ROW(all_changes,             "/changes",              EXACT,  GET,                          \
+            MAY(QUERY) | MAY(PAST),      CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
         ROW(history,                 "/db/history",           EXACT,  PUT | DELETE,                 \
             MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
         ROW(forget,                  "/db/history/forget",    EXACT,  POST,                         \

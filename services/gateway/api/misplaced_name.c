@@ -35,7 +35,7 @@ static bool may_name_another(rq_bytes text) {
 /* Other values stay ignored: programs of version 0.3 may send any. */
 static bool is_in_parameter(const exchange *ex, rq_bytes names) {
         const params *p = &ex->params;
-        if (catalog_names_have(names, p->misplaced_name))
+        if (catalog_names_have(names, p->misplaced_name) || (p->databases.size > 0 && is_administrative(ex->endpoint)))
                 return true;
         if (p->unknown_count == 0 || !is_administrative(ex->endpoint))
                 return false;

@@ -19,7 +19,7 @@ typedef struct params {
         bool compress, only, strict, has_as_of, has_branch;
         bool has_q, has_session, has_key, has_null, has_freshness, has_timeout, has_linearizable_timeout;
         /* Decoded, and inside the parsed text; empty if absent. */
-        rq_bytes q, session, level, key, ver, fmt, tables, reader, from, to, as_of, branch;
+        rq_bytes q, session, level, key, ver, fmt, tables, databases, reader, from, to, as_of, branch;
         rq_bytes preserve_row_ids;
         /* Of a load. */
         rq_bytes encoding, table, separator, header, decimal, numbers, escape, null, on_error, ask, preview;

@@ -41,6 +41,7 @@ static const struct route {
         { "/session/",             DELETE,     TRAFFIC_SESSION_END,    0 },
         { "/db/branches",          POST,       TRAFFIC_BRANCH_NEW,     DATA | EXACT },
         { "/db/changes",           GET,        TRAFFIC_CHANGES,        EXACT },
+        { "/changes",              GET,        TRAFFIC_CHANGES,        EXACT },
         { "/drain",                GET | POST | DELETE, TRAFFIC_ONE_NODE, EXACT },
         { "/consistency",          GET | POST, TRAFFIC_ONE_NODE,       EXACT },
         { "/requests",             GET | DELETE, TRAFFIC_ONE_NODE,     0 },

@@ -11,6 +11,7 @@
 #include "change_readers/change_plans.h"
 #include "change_readers/change_sources.h"
 #include "change_readers/change_subscribers.h"
+#include "change_readers/merged_readers.h"
 #include "changes.pb-c.h"
 #include "changes/change_asks.h"
 
@@ -31,7 +32,7 @@ typedef struct asker {
         ipc_link *link; /* NULL: it has gone */
         uint64_t request_id;
         change_reader reader;     /* its ask is NULL once it has ended: the rest is the response */
-        Rq__ChangesRead *message; /* until the ask is started; NULL for JSON */
+        Rq__ChangesRead *message; /* until a single database starts the ask; NULL for JSON */
         Rq__Changes body;
         rq_buf lines;
         size_t sent_bytes;
@@ -42,11 +43,14 @@ struct change_links {
         rq_timer send_again;
         bool will_send_again;
         change_sources *sources;
+        merged_readers *merged;
         rq_list askers;
         size_t count;   /* of those that haven't gone */
         change_subscribers *subscribers;
         change_plans plans;
 };
+
+static bool is_merged(const asker *a) { return a->message != NULL && a->message->databases[0] != '\0'; }
 
 static void forget(change_links *n, asker *a) {
         n->count -= a->link != NULL;
@@ -168,6 +172,18 @@ static void on_end(void *arg, change_reader *reader, const store_state *at) {
         send_or_wait(n, to);
 }
 
+static void on_merged_end(void *arg, change_reader *reader, const Rq__Changes *response) {
+        const change_links *n = arg;
+        asker *to = RQ_LIST_ENTRY(reader, asker, reader);
+        to->body = *response;
+        if (router_rights_are_stale(n->store->router, rq_buf_bytes(&reader->ask->rights)))
+                to->body.outcome = RQ__CHANGES__OUTCOME__RETRY;
+        else
+                to->lines = RQ_TAKE(reader->ask->lines, (rq_buf) {0});
+        free_ask(to);
+        send_or_wait(arg, to);
+}
+
 static void on_start(void *arg, change_reader *reader, database *d) {
         change_links *n = arg;
         asker *a = RQ_LIST_ENTRY(reader, asker, reader);
@@ -214,7 +230,10 @@ static rq_err read_message(const store *s, asker *from, const ipc_frame *frame, 
         set_limits(ask, m->max_bytes, m->wait_us);
         if (m->rights.len > 0 && m->form == RQ__CHANGES_READ__FORM__LINES) /* a plan is whole, or its load is refused */
                 r = rq_buf_append(&ask->rights, m->rights.data, m->rights.len);
-        ask->filter.reader = rights_decode(rq_buf_bytes(&ask->rights));
+        if (is_merged(from))
+                ask->filter.with_position = ipc_link_role(from->link) == IPC_GATEWAY;
+        else
+                ask->filter.reader = rights_decode(rq_buf_bytes(&ask->rights));
         for (size_t i = 0; i < m->n_tables && r >= 0; i++)
                 r = change_ask_add_table(ask, rq_bytes_of(m->tables[i].data, m->tables[i].len));
         const bool is_for_plan = m->form >= RQ__CHANGES_READ__FORM__PLAN_1_BEGIN;
@@ -277,14 +296,19 @@ rq_err change_links_read(change_links *n, ipc_link *link, const ipc_frame *frame
                 asker_free(n, from);
                 return r;
         }
-        change_sources_add(n->sources, reader);
+        if (is_merged(from))
+                merged_readers_add(n->merged, reader, from->message);
+        else
+                change_sources_add(n->sources, reader);
         return RQ_OK;
 }
 
 /* May free it. */
 static void abandon(change_links *n, asker *a) {
         forget(n, a);
-        if (a->reader.ask != NULL)
+        if (is_merged(a))
+                merged_readers_cancel(n->merged, &a->reader);
+        else if (a->reader.ask != NULL)
                 change_sources_end_soon(&a->reader);
 }
 
@@ -319,8 +343,15 @@ void change_links_down(change_links *n, const ipc_link *link) {
         }
 }
 
-void change_links_applied(change_links *n, uint64_t number) { change_sources_applied(n->sources, number); }
-void change_links_replaced(change_links *n) { change_sources_replaced(n->sources); }
+void change_links_applied(change_links *n, uint64_t number) {
+        change_sources_applied(n->sources, number);
+        merged_readers_applied(n->merged);
+}
+
+void change_links_replaced(change_links *n) {
+        change_sources_replaced(n->sources);
+        merged_readers_replaced(n->merged);
+}
 
 size_t change_links_subscribers(const change_links *n) { return change_subscribers_count(n->subscribers); }
 
@@ -338,6 +369,8 @@ rq_err change_links_new(store *s, change_links **ret_links) {
                 r = rq_timer_init(&n->send_again, rq_service_loop(s->service), on_send_again, n);
         if (r >= 0)
                 r = change_sources_new(s, &n->plans, (change_source_events) { on_start, on_end, n }, &n->sources);
+        if (r >= 0)
+                r = merged_readers_new(s, on_merged_end, n, &n->merged);
         if (r < 0) {
                 (void) change_links_free(n);
                 return r;
@@ -350,6 +383,7 @@ change_links *change_links_free(change_links *n) {
         if (n == NULL)
                 return NULL;
         n->sources = change_sources_free(n->sources);
+        n->merged = merged_readers_free(n->merged);
         n->subscribers = change_subscribers_free(n->subscribers);
         for (rq_list *at = n->askers.next, *next; at != &n->askers; at = next) {
                 next = at->next;

@@ -62,7 +62,7 @@ rq_err change_ask_add_table(change_ask *ask, rq_bytes name) {
         return r < 0 ? r : rq_buf_append_bytes(&ask->names, name);
 }
 
-static void settle_tables(change_ask *ask) {
+void change_ask_settle_tables(change_ask *ask) {
         rq_bytes *tables = (rq_bytes *) (void *) ask->tables.data;
         ask->filter.tables = tables;
         ask->filter.table_count = ask->tables.size / sizeof *tables;
@@ -327,7 +327,7 @@ change_asks *change_asks_free(change_asks *a) {
 }
 
 void change_asks_add(change_asks *a, change_ask *take_ask) {
-        settle_tables(take_ask);
+        change_ask_settle_tables(take_ask);
         (void) pthread_mutex_lock(&a->mutex);
         take_ask->next = a->todo;
         a->todo = take_ask;

@@ -43,6 +43,7 @@ typedef struct change_ask {
         bool reads_on;            /* it is to read more, after the others */
 } change_ask;
 rq_err change_ask_add_table(change_ask *ask, rq_bytes name); /* copied. Errors: RQ_ENOMEM */
+void change_ask_settle_tables(change_ask *ask);              /* puts them into the filter */
 void change_ask_free(change_ask *ask);
 
 /* wake is signalled when there are answers. Errors: RQ_ENOMEM. */

@@ -255,12 +255,24 @@ static void close_topic(writer *w) {
         memcpy(w->out->data + w->topic_at, &topic, sizeof topic);
 }
 
+static void put_line_start(writer *w) {
+        if (w->filter->server_sent)
+                put(w, "data: ");
+        note(w, rq_buf_printf(w->out, "{\"index\":%" PRIu64, w->index));
+        if (w->filter->database != NULL)
+                note(w, rq_buf_printf(w->out, ",\"database\":\"%s\"", w->filter->database));
+}
+
 /* whole: the entry has no more changes. */
 static void close_line(writer *w, bool whole) {
         if (!w->open)
                 return;
         w->open = false;
-        put(w, "]}\n");
+        if (w->filter->with_position)
+                note(w, rq_buf_printf(w->out, "],\"position\":\"%" PRIu64 ".%" PRIu64 "\"}\n", w->index + whole,
+                                      whole ? 0 : w->sequence));
+        else
+                put(w, "]}\n");
         if (w->filter->by_table)
                 close_topic(w);
         if (!w->filter->server_sent)
@@ -269,6 +281,17 @@ static void close_line(writer *w, bool whole) {
                 note(w, rq_buf_printf(w->out, "id: %" PRIu64 "\n\n", w->index));
         else
                 note(w, rq_buf_printf(w->out, "id: %" PRIu64 ".%" PRIu64 "\n\n", w->index, w->sequence));
+}
+
+rq_err change_json_put_line(const change_filter *filter, uint64_t index, const char *events, change_cursor next,
+                            rq_buf *out) {
+        writer w = { .filter = filter, .out = out, .index = index, .open = true };
+        put_line_start(&w);
+        note(&w, rq_buf_printf(out, ",\"events\":[%s", events));
+        w.index = next.index;
+        w.sequence = next.sequence;
+        close_line(&w, false);
+        return w.error;
 }
 
 static bool reads_all(const change_filter *filter) {
@@ -286,9 +309,7 @@ static void open_event(writer *w, rq_bytes name) {
         w->open = true;
         if (w->filter->by_table)
                 open_topic(w, name);
-        if (w->filter->server_sent)
-                put(w, "data: ");
-        note(w, rq_buf_printf(w->out, "{\"index\":%" PRIu64, w->index));
+        put_line_start(w);
         /* The position of the first event would tell how many hidden ones precede it. */
         const uint64_t sequence = reads_all(w->filter) ? w->sequence : w->first_sequence;
         if (sequence > 0 && !w->filter->as_rqlite)
@@ -486,7 +507,10 @@ rq_err change_json_write(rq_bytes piece, bool goes_on, const change_filter *filt
                 check(&w, change_get_byte(&w.in, &kind));
                 if (kind == CHANGE_ENTRY) {
                         read_entry(&w, cursor);
-                        continue;
+                        if (filter->database == NULL || w.index <= filter->last_index || w.error < 0)
+                                continue;
+                        *cursor = (change_cursor) { .index = w.index };
+                        return RQ_OK;
                 }
                 if (kind == CHANGE_ORIGIN) {
                         check(&w, change_get_origin(&w.in, &(change_origin) {0}));

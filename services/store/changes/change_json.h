@@ -17,8 +17,10 @@ typedef struct change_filter {
         bool by_table;          /* each line is of one table, and comes behind a change_topic; `tables` are what
                                  * the names begin with, letter by letter */
         size_t bytes_max;       /* then it ends, behind a whole change */
-        /* For change_sums.h: */
+        const char *database;   /* each line names it, and last_index applies; NULL: neither */
+        bool with_position;     /* each line has the position after it */
         uint64_t last_index;    /* nothing of later entries; 0: of all */
+        /* For change_sums.h: */
         uint64_t from_us, until_us; /* only entries whose clock is between them; until_us 0: all later ones */
         uint64_t newest_us;     /* a later clock is from before a reset; 0: not known */
 } change_filter;
@@ -41,5 +43,9 @@ typedef struct change_cursor {
  * piece. goes_on: the next piece may have more changes of the last entry. Errors: RQ_ECORRUPT, RQ_ENOMEM. */
 rq_err change_json_write(rq_bytes piece, bool goes_on, const change_filter *filter, change_cursor *cursor,
                          rq_buf *out);
+
+/* Appends a line that has no commit time. events: JSON objects, with commas between them. Errors: RQ_ENOMEM. */
+rq_err change_json_put_line(const change_filter *filter, uint64_t index, const char *events, change_cursor next,
+                            rq_buf *out);
 
 #endif

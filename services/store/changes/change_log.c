@@ -213,16 +213,20 @@ static int by_number(const void *a, const void *b) {
         return x < y ? -1 : x > y;
 }
 
-/* Opens all segments, and deletes what is none. */
-static rq_err find_segments(change_log *log) {
+static DIR *list_folder(const change_log *log) {
         const int fd = openat(log->folder_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+        if (dir == NULL && fd >= 0)
+                (void) close(fd);
+        return dir;
+}
+
+/* Opens all segments, and deletes what is none. */
+static rq_err find_segments(change_log *log) {
+        DIR *dir = list_folder(log);
         rq_err r = RQ_OK;
-        if (dir == NULL) {
-                if (fd >= 0)
-                        (void) close(fd);
+        if (dir == NULL)
                 return RQ_EIO;
-        }
         for (const struct dirent *entry; r >= 0 && (entry = readdir(dir)) != NULL;) {
                 if (entry->d_name[0] == '.')
                         continue;
@@ -303,6 +307,59 @@ rq_err change_log_open(change_log *log, const change_log_position *at, bool *ret
                 return r;
         log->newest = at->index;
         atomic_store(&log->on, true);
+        return RQ_OK;
+}
+
+/* Opens the segments from the last one back to the one with this entry. The very last may not have its header yet. */
+static rq_err find_last_segments(change_log *log, uint64_t from_index) {
+        DIR *dir = list_folder(log);
+        if (dir == NULL)
+                return files_io_error(errno);
+        for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+                const uint64_t number = strtoull(entry->d_name, NULL, 16);
+                if (entry->d_name[0] == '0' && number > log->last_number)
+                        log->last_number = number;
+        }
+        (void) closedir(dir);
+        for (uint64_t n = log->last_number; n > 0 && (log->count == 0 || last_segment(log)->after >= from_index); n--) {
+                char name[SEGMENT_NAME_BYTES];
+                change_segment_name(n, name);
+                errno = 0;
+                segment *s = segment_open(&log->files, log->folder_fd, name, &log->database_id);
+                if (s == NULL && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
+                        return errno == ENOMEM ? RQ_ENOMEM : RQ_EMFILE;
+                if (s == NULL && n < log->last_number)
+                        break;
+                if (s != NULL && add_segment(log, s) < 0) {
+                        segment_free(s);
+                        return RQ_ENOMEM;
+                }
+        }
+        if (log->count == 0)
+                return RQ_ENOENT;
+        qsort(log->segments, log->count, sizeof *log->segments, by_number);
+        return RQ_OK;
+}
+
+rq_err change_log_view(const change_log_options *options, const rq_uuid *database_id, uint64_t from_index,
+                       uint64_t last_index, change_log **ret_log) {
+        change_log *log;
+        rq_err r = change_log_new(options, &log);
+        if (r < 0)
+                return r;
+        log->database_id = *database_id;
+        r = open_folder(log, false, false);
+        if (r >= 0)
+                r = find_last_segments(log, from_index);
+        segment *last = last_segment(log);
+        if (r < 0 || (last->synced < last_index && last->after < last_index) || last->end < last->synced_end) {
+                (void) change_log_free(log);
+                return r < 0 ? r : RQ_ENOENT;
+        }
+        last->end = last->synced_end > SEGMENT_HEAD ? last->synced_end : SEGMENT_HEAD;
+        log->newest = last_index;
+        atomic_store(&log->on, true);
+        *ret_log = log;
         return RQ_OK;
 }
 

@@ -29,6 +29,12 @@ typedef struct change_log_options {
 rq_err change_log_new(const change_log_options *options, change_log **ret_log);
 change_log *change_log_free(change_log *log); /* accepts NULL, returns NULL */
 
+/* A log only for reading the synced changes of a database that no writer has, although one may open it meanwhile. It
+ * has the entries from from_index, or its oldest one, to last_index. It changes no file.
+ * Errors: RQ_ENOENT (the files don't reach last_index), RQ_EMFILE, RQ_EIO, RQ_ENOMEM. */
+rq_err change_log_view(const change_log_options *options, const rq_uuid *database_id, uint64_t from_index,
+                       uint64_t last_index, change_log **ret_log);
+
 /* The log stays until change_log_free() was called once more. Returns it. Any thread. */
 change_log *change_log_hold(change_log *log);
 

@@ -33,6 +33,7 @@ DOORS = [
     ("request", "POST", "/db/request", READ, GRANT), ("tx", "POST", "/db/tx", READ, GRANT),
     ("session", "POST", "/session", None, GRANT), ("session_end", "DELETE", "/session/0", None, GRANT),
     ("changes", "GET", "/db/changes?once", None, GRANT), ("changes_switch", "PUT", "/db/changes", None, "all"),
+    ("all_changes", "GET", "/changes?once", None, "all"),
     ("history", "PUT", "/db/history", None, "all"), ("forget", "POST", "/db/history/forget", None, "all"),
     ("foreign_keys", "GET", "/db/foreign-keys", None, GRANT), ("foreign_keys_switch", "PUT", "/db/foreign-keys", None, "schema"),
     ("foreign_keys_check", "GET", "/db/foreign-keys/check", None, "select"), ("catalog_switch", "DELETE", "/db/concurrent", None, "schema"),

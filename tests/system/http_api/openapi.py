@@ -15,8 +15,8 @@ SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 FOLDER = os.path.join(SOURCE, "build", "schemathesis")
 VERSION = "schemathesis==4.32.5"
 CHECKS = ("status_code_conformance", "content_type_conformance", "response_headers_conformance", "response_schema_conformance", "allow_header_conformance")
-# The first two have no end, after the third the node refuses the others, and Protobuf can't be made from a description.
-LEFT_OUT = ("readChanges", "hranaSocket", "drain", "hrana3ProtobufPipeline", "hrana3ProtobufCursor")
+# The first three have no end, after the fourth the node refuses the others, and Protobuf can't be made from a description.
+LEFT_OUT = ("readChanges", "readAllChanges", "hranaSocket", "drain", "hrana3ProtobufPipeline", "hrana3ProtobufCursor")
 
 
 def program():

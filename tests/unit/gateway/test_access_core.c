@@ -207,7 +207,7 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/db/sql", RQ_MAY_QUERY }, { "/db/undo", RQ_MAY_QUERY | RQ_MAY_PAST },
                 { "/db/backup", RQ_MAY_BACKUP }, { "/db/pages", RQ_MAY_BACKUP }, { "/backup", RQ_MAY_BACKUP },
                 { "/db/load", RQ_MAY_LOAD },
-                { "/boot", RQ_MAY_LOAD }, { "/db/changes", RQ_MAY_QUERY },
+                { "/boot", RQ_MAY_LOAD }, { "/db/changes", RQ_MAY_QUERY }, { "/changes", RQ_MAY_QUERY | RQ_MAY_PAST },
                 { "/db/foreign-keys", RQ_MAY_QUERY }, { "/db/foreign-keys/check", RQ_MAY_QUERY },
                 { "/db/history", RQ_MAY_ALL }, { "/db/history/forget", RQ_MAY_ALL }, { "/db/concurrent", RQ_MAY_ALL },
                 { "/db/read-only", RQ_MAY_ALL }, { "/db/restore", RQ_MAY_LOAD | RQ_MAY_PAST },
