@@ -91,8 +91,7 @@ static void restore_key(restoring *x, Rq__AccessKey *key) {
 
 static void replace_all(restoring *x, const Rq__AccessCatalog *c) {
         for (access_list k = LIST_ROLES; k <= LIST_KEYS; k++)
-                while (x->draft->lists[k].count > 0)
-                        draft_remove(x->draft, k, x->draft->lists[k].count - 1);
+                draft_sweep(x->draft, k, NULL);
         for (size_t i = 0; i < c->n_roles; i++)
                 restore_role(x, c->roles[i]);
         for (size_t i = 0; i < c->n_users; i++)

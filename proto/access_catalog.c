@@ -11,25 +11,73 @@
 #include "base/cleanup.h"
 #include "catalog.h"
 
-/* The effect of a change on one role. */
-typedef struct role_change {
-        bool lost, gained;
-        size_t weight; /* 1 + the most bytes that its table grants add to rights in one database; 0: not known */
-} role_change;
+/* A role or user that the change has made or edited. */
+typedef struct changed_item {
+        size_t position;
+        const access_item *old; /* NULL: its name is new */
+        bool lost, gained;      /* of a role */
+} changed_item;
+
+typedef struct changed_list {
+        changed_item *items; /* by position */
+        size_t count;
+} changed_list;
 
 typedef struct review {
         access_draft *draft;
         const database_catalog *databases;
-        Rq__AccessCatalog after;
-        role_change *roles; /* by position */
+        changed_list roles, users;
+        /* For each role, 1 + the most bytes that its table grants add to rights in one database; 0: not known. NULL
+         * until a user has several roles. */
+        size_t *weights;
         size_t empty_bytes; /* of rights without table grants */
         rq_buf tables, encoded;
 } review;
 
 static void review_done(review *v) {
-        free(v->roles);
+        free(v->roles.items);
+        free(v->users.items);
+        free(v->weights);
         rq_buf_done(&v->tables);
         rq_buf_done(&v->encoded);
+}
+
+static access_item *item_at(const review *v, access_list list, size_t position) {
+        return v->draft->lists[list].items[position];
+}
+
+static int compare_positions(const void *a, const void *b) {
+        const size_t x = ((const changed_item *) a)->position, y = ((const changed_item *) b)->position;
+        return (x > y) - (x < y);
+}
+
+/* NULL: that item is unchanged. */
+static changed_item *find_changed(const changed_list *l, size_t position) {
+        return bsearch(&(changed_item) { .position = position }, l->items, l->count, sizeof *l->items,
+                       compare_positions);
+}
+
+/* False: the draft has failed. */
+static bool list_changed(access_draft *d, access_list list, changed_list *l) {
+        size_t count, at;
+        const draft_step *steps = draft_steps(d, &count);
+        l->items = calloc(count + 1, sizeof *l->items);
+        d->failed |= l->items == NULL;
+        if (l->items == NULL)
+                return false;
+        for (size_t i = 0; i < count; i++) {
+                const access_item *item = steps[i].list == list ? steps[i].inserted : NULL;
+                if (item != NULL && draft_find(d, list, access_item_name(item), &at) &&
+                    d->lists[list].items[at] == item)
+                        l->items[l->count++].position = at;
+        }
+        qsort(l->items, l->count, sizeof *l->items, compare_positions);
+        for (size_t i = 0; i < count; i++) {
+                const access_item *old = steps[i].list == list ? steps[i].removed : NULL;
+                if (old != NULL && !draft_owns(old) && draft_find(d, list, access_item_name(old), &at))
+                        find_changed(l, at)->old = old;
+        }
+        return true;
 }
 
 /* --- the size of rights ----------------------------------------------------------------------- */
@@ -40,7 +88,8 @@ static size_t rights_bytes(review *v, char *const *roles, size_t count, uint64_t
         static const uint8_t longest[ACCESS_SUBJECT_BYTES];
         rights_source source = { .user = { longest, ACCESS_SUBJECT_BYTES - 1 },
                                  .token = { longest, ACCESS_NAME_BYTES_MAX } };
-        rq_err r = access_collect_rights(&v->after, roles, count, database, &v->tables, &source);
+        const Rq__AccessCatalog after = draft_content(v->draft);
+        rq_err r = access_collect_rights(&after, roles, count, database, &v->tables, &source);
         source.database = 0;
         v->encoded.size = 0;
         if (r >= 0)
@@ -69,21 +118,26 @@ static size_t position_of_role(const review *v, const char *name) {
         return at;
 }
 
-static size_t weight_of(review *v, size_t position) {
-        const Rq__AccessRole *role = v->after.roles[position];
+/* Spares the exact check for most users with several roles. */
+static bool surely_fit(review *v, char *const *roles, size_t count) {
+        size_t bound = v->empty_bytes;
         uint64_t database;
-        if (v->roles[position].weight == 0)
-                v->roles[position].weight = largest_rights(v, role, &role->name, 1, &database) - v->empty_bytes + 1;
-        return v->roles[position].weight - 1;
+        if (v->weights == NULL && (v->weights = calloc(v->draft->lists[LIST_ROLES].count, sizeof *v->weights)) == NULL)
+                return false;
+        for (size_t i = 0; i < count; i++) {
+                const size_t at = position_of_role(v, roles[i]);
+                if (v->weights[at] == 0)
+                        v->weights[at] = largest_rights(v, item_at(v, LIST_ROLES, at), &roles[i], 1, &database) -
+                                         v->empty_bytes + 1;
+                bound += v->weights[at] - 1;
+        }
+        return bound <= RIGHTS_BYTES_MAX;
 }
 
 static void check_rights_fit(review *v, const char *noun, const char *name, char *const *roles, size_t count) {
-        size_t bound = v->empty_bytes;
         uint64_t database = DEFAULT_DATABASE;
-        for (size_t i = 0; i < count; i++)
-                bound += weight_of(v, position_of_role(v, roles[i]));
-        for (size_t i = 0; i < count && bound > RIGHTS_BYTES_MAX && draft_is_sound(v->draft); i++) {
-                if (largest_rights(v, v->after.roles[position_of_role(v, roles[i])], roles, count, &database) <=
+        for (size_t i = 0; i < count && draft_is_sound(v->draft); i++) {
+                if (largest_rights(v, item_at(v, LIST_ROLES, position_of_role(v, roles[i])), roles, count, &database) <=
                     RIGHTS_BYTES_MAX)
                         continue;
                 const catalog_entry *e = catalog_find(v->databases, database);
@@ -108,19 +162,36 @@ static bool has_more_privileges(const Rq__AccessRole *a, const Rq__AccessRole *b
         return false;
 }
 
-static void review_roles(review *v) {
-        for (size_t i = 0; i < v->after.n_roles && draft_is_sound(v->draft); i++) {
-                Rq__AccessRole *role = v->after.roles[i];
-                if (!draft_owns(role))
-                        continue;
-                const Rq__AccessRole *old = access_find_role(v->draft->before, rq_bytes_text(role->name));
+/* Returns whether unchanged users may be affected. They cannot have a role whose name is new. */
+static bool review_roles(review *v) {
+        bool affects_others = false;
+        for (changed_item *c = v->roles.items; c < v->roles.items + v->roles.count && draft_is_sound(v->draft); c++) {
+                Rq__AccessRole *role = item_at(v, LIST_ROLES, c->position);
+                const Rq__AccessRole *old = c->old;
                 draft_sweep_grants(role);
-                v->roles[i].lost =
-                        old != NULL && ((old->permissions & ~role->permissions) != 0 || has_more_privileges(old, role));
-                v->roles[i].gained = old == NULL || has_more_privileges(role, old);
-                if (v->roles[i].gained)
+                c->lost = old != NULL &&
+                          ((old->permissions & ~role->permissions) != 0 || has_more_privileges(old, role));
+                c->gained = old == NULL || has_more_privileges(role, old);
+                if (c->gained)
                         check_rights_fit(v, "role", role->name, &role->name, 1);
+                affects_others = affects_others || (old != NULL && (c->lost || c->gained));
         }
+        return affects_others;
+}
+
+static changed_item change_of_role(const review *v, const char *name) {
+        for (size_t low = 0, high = v->roles.count; low < high;) {
+                const size_t middle = low + (high - low) / 2;
+                const int order = strcmp(access_item_name(item_at(v, LIST_ROLES, v->roles.items[middle].position)),
+                                         name);
+                if (order == 0)
+                        return v->roles.items[middle];
+                if (order < 0)
+                        low = middle + 1;
+                else
+                        high = middle;
+        }
+        return (changed_item) {0};
 }
 
 static bool has_lost_role_or_password(const Rq__AccessUser *old, const Rq__AccessUser *user) {
@@ -131,16 +202,15 @@ static bool has_lost_role_or_password(const Rq__AccessUser *old, const Rq__Acces
 }
 
 static void review_user(review *v, size_t position) {
-        const Rq__AccessUser *user = v->after.users[position];
-        const bool is_changed = draft_owns(user);
-        const Rq__AccessUser *old = is_changed ? access_find_user(v->draft->before, rq_bytes_text(user->name)) : NULL;
-        bool lost = old != NULL && has_lost_role_or_password(old, user), gained = is_changed;
+        const Rq__AccessUser *user = item_at(v, LIST_USERS, position);
+        const changed_item *own = find_changed(&v->users, position);
+        bool lost = own != NULL && own->old != NULL && has_lost_role_or_password(own->old, user), gained = own != NULL;
         for (size_t i = 0; i < user->n_roles; i++) {
-                const role_change *role = &v->roles[position_of_role(v, user->roles[i])];
-                lost = lost || role->lost;
-                gained = gained || role->gained;
+                const changed_item role = change_of_role(v, user->roles[i]);
+                lost = lost || role.lost;
+                gained = gained || role.gained;
         }
-        if (gained && user->n_roles > 1)
+        if (gained && user->n_roles > 1 && !surely_fit(v, user->roles, user->n_roles))
                 check_rights_fit(v, "user", user->name, user->roles, user->n_roles);
         Rq__AccessUser *edited = lost ? draft_edit(v->draft, LIST_USERS, position) : NULL;
         if (edited != NULL)
@@ -148,27 +218,21 @@ static void review_user(review *v, size_t position) {
 }
 
 static void review_key(review *v, size_t position) {
-        const bool lost = v->roles[position_of_role(v, v->after.keys[position]->role)].lost;
+        const bool lost = change_of_role(v, ((const Rq__AccessKey *) item_at(v, LIST_KEYS, position))->role).lost;
         Rq__AccessKey *edited = lost ? draft_edit(v->draft, LIST_KEYS, position) : NULL;
         if (edited != NULL)
                 edited->revoked_index = v->draft->header->index;
 }
 
 static void review_rights(access_draft *d, const database_catalog *databases) {
-        RQ_CLEANUP(review_done) review v = { .draft = d, .databases = databases, .after = draft_content(d) };
-        bool has_changed_role = false;
-        v.roles = calloc(v.after.n_roles + 1, sizeof *v.roles);
-        d->failed |= v.roles == NULL;
-        if (v.roles == NULL)
+        RQ_CLEANUP(review_done) review v = { .draft = d, .databases = databases };
+        if (!list_changed(d, LIST_ROLES, &v.roles) || !list_changed(d, LIST_USERS, &v.users))
                 return;
         v.empty_bytes = rights_bytes(&v, NULL, 0, DEFAULT_DATABASE);
-        review_roles(&v);
-        for (size_t i = 0; i < v.after.n_roles; i++)
-                has_changed_role = has_changed_role || v.roles[i].lost || v.roles[i].gained;
-        for (size_t i = 0; i < v.after.n_users && draft_is_sound(d); i++)
-                if (has_changed_role || draft_owns(v.after.users[i]))
-                        review_user(&v, i);
-        for (size_t i = 0; i < v.after.n_keys && draft_is_sound(d); i++)
+        const bool affects_all = review_roles(&v);
+        for (size_t i = 0; i < (affects_all ? d->lists[LIST_USERS].count : v.users.count) && draft_is_sound(d); i++)
+                review_user(&v, affects_all ? i : v.users.items[i].position);
+        for (size_t i = 0; i < d->lists[LIST_KEYS].count && draft_is_sound(d); i++)
                 review_key(&v, i);
 }
 
@@ -199,7 +263,7 @@ static void check_limits(access_draft *d) {
                         draft_refuse(d, ERROR_CONFLICT, "a cluster has at most %zu %s: remove some first", most,
                                      limits[k].noun);
         }
-        if (draft_is_sound(d) && draft_measure(d) > bytes_max)
+        if (draft_is_sound(d) && draft_measure(d).bytes > bytes_max)
                 draft_refuse(d, ERROR_CONFLICT, "the access catalog would exceed its limit of %zu MiB: remove tokens, "
                                                 "users or grants first", bytes_max >> 20);
 }
@@ -224,15 +288,25 @@ static void add_receipt(access_draft *d, const Rq__AccessChange *change) {
         (void) draft_insert(d, LIST_RECEIPTS, d->lists[LIST_RECEIPTS].count, &receipt.base);
 }
 
+static uint64_t due_of_new_tokens(const access_draft *d, const steady_clock *clock) {
+        uint64_t due_us = 0;
+        size_t count;
+        const draft_step *steps = draft_steps(d, &count);
+        for (size_t i = 0; i < count; i++)
+                if (steps[i].list == LIST_TOKENS && steps[i].inserted != NULL)
+                        due_us = due_first_us(due_us, access_token_due_us(steps[i].inserted, clock));
+        return due_us;
+}
+
 rq_err access_catalog_change(access_catalog **a, const database_catalog *databases, const record_header *header,
                              const Rq__AccessChange *change, access_outcome *ret_outcome) {
         RQ_CLEANUP(draft_done) access_draft d = {0};
         bool drops_user = false;
-        draft_begin(&d, access_catalog_content(*a), header);
-        if (change->conditional && change->expected_index != access_catalog_index(*a))
+        const uint64_t index = access_catalog_index(*a);
+        draft_begin(&d, *a, header);
+        if (change->conditional && change->expected_index != index)
                 draft_refuse(&d, ERROR_TRANSACTION_CONFLICT,
-                             "the access catalog was changed meanwhile, at index %" PRIu64 ": try again",
-                             access_catalog_index(*a));
+                             "the access catalog was changed meanwhile, at index %" PRIu64 ": try again", index);
         else if (change->n_operations > ACCESS_OPERATIONS_MAX)
                 draft_refuse(&d, ERROR_INVALID_REQUEST, ACCESS_OPERATIONS_FORMAT, ACCESS_OPERATIONS_MAX);
         for (size_t i = 0; i < change->n_operations && draft_is_sound(&d); i++) {
@@ -250,6 +324,7 @@ rq_err access_catalog_change(access_catalog **a, const database_catalog *databas
                 add_receipt(&d, change);
         check_limits(&d);
         *ret_outcome = d.outcome;
+        ret_outcome->due_us = draft_is_sound(&d) ? due_of_new_tokens(&d, &databases->clock) : 0;
         return draft_commit(&d, a);
 }
 
@@ -288,7 +363,7 @@ static bool is_due(const access_draft *d, const access_item *token) {
 
 rq_err access_catalog_tidy(access_catalog **a, const database_catalog *databases, const record_header *header) {
         RQ_CLEANUP(draft_done) access_draft d = {0};
-        draft_begin(&d, access_catalog_content(*a), header);
+        draft_begin(&d, *a, header);
         const size_t count = d.lists[LIST_TOKENS].count;
         d.clock = &databases->clock;
         draft_sweep(&d, LIST_TOKENS, is_due);
@@ -296,18 +371,17 @@ rq_err access_catalog_tidy(access_catalog **a, const database_catalog *databases
         return has_pruned || d.failed || d.lists[LIST_TOKENS].count < count ? draft_commit(&d, a) : RQ_OK;
 }
 
-static bool always(const access_draft *d, const access_item *item) {
-        (void) d;
-        (void) item;
-        return true;
-}
-
 /* The indexes of the later catalog belong to entries that this log will never have. */
 rq_err access_catalog_restore(access_catalog **a, const database_catalog *databases, const record_header *header,
                               const database_catalog *later) {
         RQ_CLEANUP(draft_done) access_draft d = {0};
-        draft_begin(&d, access_catalog_content(later->access), header);
-        draft_sweep(&d, LIST_RECEIPTS, always);
+        draft_begin(&d, access_catalog_share(later->access), header); /* the share keeps it unchanged */
+        (void) access_catalog_release(later->access);
+        if (d.failed)
+                return RQ_ENOMEM;
+        d.catalog->recent.size = 0;
+        d.catalog->recent_from = d.catalog->altered_index = header->index;
+        draft_sweep(&d, LIST_RECEIPTS, NULL);
         (void) prune_grants(&d, databases, later);
         for (access_list k = LIST_USERS; k <= LIST_KEYS; k++)
                 for (size_t i = 0; i < d.lists[k].count; i++) {

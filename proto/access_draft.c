@@ -1,22 +1,16 @@
 /* The memory of access catalogs and their drafts. access_operations.c and access_catalog.c have the rules. */
 #include "access_draft.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/checksum.h"
 #include "base/cleanup.h"
 
 enum { ITEM_FRAME_BYTES = 4 }; /* at most, for its tag and length */
 
 #define HOUR_US (UINT64_C(3600) * 1000000)
-
-struct access_catalog {
-        Rq__AccessCatalog content;
-        atomic_uint references;
-        uint64_t hash;
-};
 
 /* --- items ------------------------------------------------------------------------------------ */
 
@@ -47,7 +41,7 @@ static void deallocate(void *arg, void *memory) {
 #define access_allocator (&(ProtobufCAllocator) { .alloc = allocate, .free = deallocate })
 
 static void item_release(access_item *item) {
-        if (atomic_fetch_sub(&head_of(item)->references, 1) == 1)
+        if (item != NULL && atomic_fetch_sub(&head_of(item)->references, 1) == 1)
                 protobuf_c_message_free_unpacked(item, access_allocator);
 }
 
@@ -68,7 +62,23 @@ static void *copy_message(access_draft *d, const ProtobufCMessage *m) {
         return copy;
 }
 
-bool draft_owns(const access_item *item) { return atomic_load(&head_of(item)->references) == 1; }
+bool draft_owns(const access_item *item) { return head_of(item)->bytes == 0; }
+
+/* Adds the item, which may be NULL, to the sums. False: out of memory. */
+static bool measure(access_list list, const access_item *item, rq_buf *scratch, item_sums *sums) {
+        if (item == NULL)
+                return true;
+        item_head *head = head_of(item);
+        if (head->bytes == 0) {
+                if (encode(item, scratch) < 0)
+                        return false;
+                head->bytes = (uint32_t) scratch->size + ITEM_FRAME_BYTES;
+                head->crc = rq_crc32c(0, scratch->data, scratch->size);
+        }
+        sums->bytes += list != LIST_RECEIPTS ? head->bytes : 0;
+        *(list != LIST_RECEIPTS ? &sums->hash : &sums->receipts_hash) += rq_hash_mix((uint64_t) list << 32, head->crc);
+        return true;
+}
 
 /* --- lists ------------------------------------------------------------------------------------ */
 
@@ -80,57 +90,128 @@ static void lists_of(const Rq__AccessCatalog *c, item_list ret_lists[static LIST
         ret_lists[LIST_RECEIPTS] = (item_list) { .items = (access_item **) c->receipts, .count = c->n_receipts };
 }
 
-static void lists_done(item_list lists[static LIST_COUNT]) {
-        for (item_list *l = lists; l < lists + LIST_COUNT; l++) {
-                for (size_t i = 0; i < l->count; i++)
-                        item_release(l->items[i]);
-                free(l->items);
-                *l = (item_list) {0};
-        }
+static void put_lists(Rq__AccessCatalog *c, const item_list lists[static LIST_COUNT]) {
+        c->roles = (Rq__AccessRole **) lists[LIST_ROLES].items;
+        c->n_roles = lists[LIST_ROLES].count;
+        c->users = (Rq__AccessUser **) lists[LIST_USERS].items;
+        c->n_users = lists[LIST_USERS].count;
+        c->tokens = (Rq__AccessToken **) lists[LIST_TOKENS].items;
+        c->n_tokens = lists[LIST_TOKENS].count;
+        c->keys = (Rq__AccessKey **) lists[LIST_KEYS].items;
+        c->n_keys = lists[LIST_KEYS].count;
+        c->receipts = (Rq__AccessReceipt **) lists[LIST_RECEIPTS].items;
+        c->n_receipts = lists[LIST_RECEIPTS].count;
 }
 
-static bool reserve(access_draft *d, item_list *l, size_t count) {
+static void release_items(item_list lists[static LIST_COUNT]) {
+        for (item_list *l = lists; l < lists + LIST_COUNT; l++)
+                while (l->count > 0)
+                        item_release(l->items[--l->count]);
+}
+
+static bool reserve(item_list *l, size_t count) {
         if (count <= l->capacity)
                 return true;
         const size_t capacity = count + count / 8 + 4;
         access_item **items = reallocarray(l->items, capacity, sizeof *items);
-        d->failed |= items == NULL;
         if (items != NULL)
                 *l = (item_list) { items, l->count, capacity };
         return items != NULL;
 }
 
-void draft_begin(access_draft *d, const Rq__AccessCatalog *before, const record_header *header) {
-        item_list from[LIST_COUNT];
-        *d = (access_draft) { .before = before, .header = header, .enabled = before != NULL && before->enabled };
-        if (before == NULL)
-                return;
-        d->was_populated = before->was_emptied || before->n_roles > 0 || before->n_users > 0;
-        lists_of(before, from);
-        for (size_t k = 0; k < LIST_COUNT && reserve(d, &d->lists[k], from[k].count); k++)
-                for (item_list *l = &d->lists[k]; l->count < from[k].count; l->count++) {
-                        l->items[l->count] = from[k].items[l->count];
-                        (void) atomic_fetch_add(&head_of(l->items[l->count])->references, 1);
-                }
+/* Takes one item out and puts another in. Either may be NULL. */
+static void splice_item(item_list *l, size_t position, const access_item *out, access_item *in) {
+        const size_t from = position + (out != NULL), to = position + (in != NULL);
+        rq_assert(l->items != NULL && from <= l->count && (out == NULL || l->items[position] == out));
+        if (to != from)
+                memmove(l->items + to, l->items + from, (l->count - from) * sizeof *l->items);
+        l->count = l->count + to - from;
+        if (in != NULL)
+                l->items[position] = in;
 }
 
-void draft_done(access_draft *d) { lists_done(d->lists); }
+/* A catalog that shares the message's items. NULL: out of memory. */
+static access_catalog *catalog_of(const Rq__AccessCatalog *message) {
+        RQ_CLEANUP(rq_buf_done) rq_buf scratch = {0};
+        item_list from[LIST_COUNT];
+        access_catalog *a = calloc(1, sizeof *a);
+        if (a == NULL)
+                return NULL;
+        atomic_init(&a->references, 1);
+        lists_of(message, from);
+        for (access_list k = 0; k < LIST_COUNT; k++)
+                for (item_list *l = &a->lists[k]; l->count < from[k].count; l->count++) {
+                        access_item *item = from[k].items[l->count];
+                        if (!reserve(l, from[k].count) || !measure(k, item, &scratch, &a->sums))
+                                return access_catalog_release(a);
+                        (void) atomic_fetch_add(&head_of(item)->references, 1);
+                        l->items[l->count] = item;
+                }
+        rq__access_catalog__init(&a->content);
+        a->content.index = a->altered_index = a->recent_from = message->index;
+        a->content.enabled = message->enabled;
+        a->content.was_emptied = message->was_emptied && message->n_roles == 0 && message->n_users == 0;
+        put_lists(&a->content, a->lists);
+        return a;
+}
+
+/* --- drafts ----------------------------------------------------------------------------------- */
+
+/* A reference to a catalog that may be edited. NULL: out of memory. */
+static access_catalog *unshared(access_catalog *a) {
+        if (a == NULL)
+                return catalog_of(&(Rq__AccessCatalog) RQ__ACCESS_CATALOG__INIT);
+        if (atomic_load(&a->references) == 1)
+                return access_catalog_share(a);
+        access_catalog *copy = catalog_of(&a->content);
+        if (copy == NULL || rq_buf_append_bytes(&copy->recent, rq_buf_bytes(&a->recent)) < 0)
+                return access_catalog_release(copy);
+        copy->recent_from = a->recent_from;
+        copy->altered_index = a->altered_index;
+        return copy;
+}
+
+void draft_begin(access_draft *d, access_catalog *before, const record_header *header) {
+        access_catalog *a = unshared(before);
+        *d = (access_draft) { .catalog = a, .header = header, .failed = a == NULL };
+        if (a == NULL)
+                return;
+        d->enabled = a->content.enabled;
+        d->was_populated = a->content.was_emptied || a->content.n_roles > 0 || a->content.n_users > 0;
+        memcpy(d->lists, a->lists, sizeof d->lists);
+}
+
+const draft_step *draft_steps(const access_draft *d, size_t *ret_count) {
+        *ret_count = d->steps.size / sizeof(draft_step);
+        return (const draft_step *) (const void *) d->steps.data;
+}
+
+/* Gives the lists back to the catalog, and returns the draft's reference to it. */
+static access_catalog *end_draft(access_draft *d) {
+        rq_buf_done(&d->steps);
+        memcpy(d->catalog->lists, d->lists, sizeof d->lists);
+        put_lists(&d->catalog->content, d->lists);
+        return RQ_TAKE(d->catalog, NULL);
+}
+
+void draft_done(access_draft *d) {
+        size_t count;
+        const draft_step *steps = draft_steps(d, &count);
+        while (count > 0) {
+                const draft_step *s = &steps[--count];
+                splice_item(&d->lists[s->list], s->position, s->inserted, s->removed);
+                item_release(s->inserted);
+        }
+        if (d->catalog != NULL)
+                (void) access_catalog_release(end_draft(d));
+}
 
 Rq__AccessCatalog draft_content(const access_draft *d) {
         Rq__AccessCatalog c = RQ__ACCESS_CATALOG__INIT;
+        put_lists(&c, d->lists);
         c.index = d->header->index;
         c.enabled = d->enabled;
-        c.roles = (Rq__AccessRole **) d->lists[LIST_ROLES].items;
-        c.n_roles = d->lists[LIST_ROLES].count;
-        c.users = (Rq__AccessUser **) d->lists[LIST_USERS].items;
-        c.n_users = d->lists[LIST_USERS].count;
         c.was_emptied = d->was_populated && c.n_roles == 0 && c.n_users == 0;
-        c.tokens = (Rq__AccessToken **) d->lists[LIST_TOKENS].items;
-        c.n_tokens = d->lists[LIST_TOKENS].count;
-        c.keys = (Rq__AccessKey **) d->lists[LIST_KEYS].items;
-        c.n_keys = d->lists[LIST_KEYS].count;
-        c.receipts = (Rq__AccessReceipt **) d->lists[LIST_RECEIPTS].items;
-        c.n_receipts = d->lists[LIST_RECEIPTS].count;
         return c;
 }
 
@@ -138,39 +219,46 @@ bool draft_find(const access_draft *d, access_list list, const char *name, size_
         return access_items_find(d->lists[list].items, d->lists[list].count, rq_bytes_text(name), ret_position);
 }
 
-access_item *draft_insert(access_draft *d, access_list list, size_t position, const ProtobufCMessage *copied) {
-        item_list *l = &d->lists[list];
-        access_item *item = reserve(d, l, l->count + 1) ? copy_message(d, copied) : NULL;
-        if (item == NULL)
+/* False: the draft has failed, and the step must not be made. */
+static bool record(access_draft *d, const draft_step *step) {
+        d->failed = d->failed || rq_buf_append(&d->steps, step, sizeof *step) < 0;
+        return !d->failed;
+}
+
+/* Takes the inserted item, and returns it unless the draft has failed. */
+static access_item *make_step(access_draft *d, draft_step step) {
+        item_list *l = &d->lists[step.list];
+        d->failed = d->failed || !reserve(l, l->count + 1);
+        if (!record(d, &step)) {
+                item_release(step.inserted);
                 return NULL;
-        memmove(l->items + position + 1, l->items + position, (l->count++ - position) * sizeof *l->items);
-        l->items[position] = item;
-        return item;
+        }
+        splice_item(l, step.position, step.removed, step.inserted);
+        return step.inserted;
+}
+
+access_item *draft_insert(access_draft *d, access_list list, size_t position, const ProtobufCMessage *copied) {
+        return make_step(d, (draft_step) { list, position, NULL, copy_message(d, copied) });
 }
 
 access_item *draft_edit(access_draft *d, access_list list, size_t position) {
-        access_item **place = &d->lists[list].items[position];
-        if (draft_owns(*place))
-                return *place;
-        access_item *copy = copy_message(d, *place);
-        if (copy != NULL)
-                item_release(RQ_TAKE(*place, copy));
-        return copy;
+        access_item *item = d->lists[list].items[position];
+        return draft_owns(item) ? item : make_step(d, (draft_step) { list, position, item, copy_message(d, item) });
 }
 
 void draft_remove(access_draft *d, access_list list, size_t position) {
-        item_list *l = &d->lists[list];
-        item_release(l->items[position]);
-        memmove(l->items + position, l->items + position + 1, (--l->count - position) * sizeof *l->items);
+        (void) make_step(d, (draft_step) { list, position, d->lists[list].items[position], NULL });
 }
 
+/* The steps are those of removing from the end, so undoing the removal of all items only appends. */
 void draft_sweep(access_draft *d, access_list list, bool (*goes)(const access_draft *d, const access_item *item)) {
         item_list *l = &d->lists[list];
         size_t kept = 0;
+        for (size_t i = l->count; i-- > 0;)
+                if ((goes == NULL || goes(d, l->items[i])) && record(d, &(draft_step) { list, i, l->items[i], NULL }))
+                        l->items[i] = NULL;
         for (size_t i = 0; i < l->count; i++)
-                if (goes(d, l->items[i]))
-                        item_release(l->items[i]);
-                else
+                if (l->items[i] != NULL)
                         l->items[kept++] = l->items[i];
         l->count = kept;
 }
@@ -252,20 +340,15 @@ int access_grant_compare(const Rq__AccessGrant *a, const Rq__AccessGrant *b) {
 
 /* --- catalogs --------------------------------------------------------------------------------- */
 
-size_t draft_measure(access_draft *d) {
-        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
-        size_t total = 0;
-        for (size_t k = 0; k < LIST_COUNT; k++)
-                for (size_t i = 0; i < d->lists[k].count && !d->failed; i++) {
-                        item_head *head = head_of(d->lists[k].items[i]);
-                        if (head->bytes == 0) {
-                                d->failed = encode(d->lists[k].items[i], &bytes) < 0;
-                                head->bytes = (uint32_t) bytes.size + ITEM_FRAME_BYTES;
-                                head->crc = rq_crc32c(0, bytes.data, bytes.size);
-                        }
-                        total += k != LIST_RECEIPTS ? head->bytes : 0;
-                }
-        return total;
+item_sums draft_measure(access_draft *d) {
+        RQ_CLEANUP(rq_buf_done) rq_buf scratch = {0};
+        item_sums all = d->catalog != NULL ? d->catalog->sums : (item_sums) {0}, gone = {0};
+        size_t count;
+        const draft_step *steps = draft_steps(d, &count);
+        for (size_t i = 0; i < count && !d->failed; i++)
+                d->failed = !measure(steps[i].list, steps[i].inserted, &scratch, &all) ||
+                            !measure(steps[i].list, steps[i].removed, &scratch, &gone);
+        return (item_sums) { all.bytes - gone.bytes, all.hash - gone.hash, all.receipts_hash - gone.receipts_hash };
 }
 
 uint64_t access_token_due_us(const Rq__AccessToken *token, const steady_clock *clock) {
@@ -277,18 +360,22 @@ uint64_t access_token_due_us(const Rq__AccessToken *token, const steady_clock *c
 rq_err draft_commit(access_draft *d, access_catalog **a) {
         if (!d->failed && d->outcome.error != ERROR_NONE)
                 return RQ_OK;
-        (void) draft_measure(d);
-        access_catalog *made = d->failed ? NULL : calloc(1, sizeof *made);
-        if (made == NULL)
+        const item_sums sums = draft_measure(d);
+        if (d->failed || d->catalog == NULL)
                 return RQ_ENOMEM;
-        made->content = draft_content(d);
-        atomic_init(&made->references, 1);
-        made->hash = rq_hash_mix(made->content.index, (d->enabled ? 1U : 0U) | (made->content.was_emptied ? 2U : 0U));
-        for (size_t k = 0; k < LIST_COUNT; k++)
-                for (size_t i = 0; i < d->lists[k].count; i++)
-                        made->hash = rq_hash_mix(made->hash, head_of(d->lists[k].items[i])->crc);
-        memset(d->lists, 0, sizeof d->lists);
-        (void) access_catalog_release(RQ_TAKE(*a, made));
+        size_t count;
+        const draft_step *steps = draft_steps(d, &count);
+        bool alters = d->enabled != d->catalog->content.enabled;
+        draft_note_recent(d);
+        for (size_t i = 0; i < count; i++) {
+                alters = alters || (steps[i].removed != NULL && steps[i].list != LIST_RECEIPTS);
+                item_release(steps[i].removed);
+        }
+        if (alters)
+                d->catalog->altered_index = d->header->index;
+        d->catalog->sums = sums;
+        d->catalog->content = draft_content(d);
+        (void) access_catalog_release(RQ_TAKE(*a, end_draft(d)));
         return RQ_OK;
 }
 
@@ -301,24 +388,30 @@ static bool is_in_order(const item_list *l) {
 }
 
 rq_err access_catalog_from(const Rq__AccessCatalog *message, access_catalog **ret_catalog) {
-        RQ_CLEANUP(draft_done) access_draft d = {0};
-        const record_header header = { .index = message->index };
         item_list from[LIST_COUNT];
-        access_catalog *made = NULL;
         lists_of(message, from);
-        draft_begin(&d, NULL, &header);
-        d.enabled = message->enabled;
-        d.was_populated = message->was_emptied;
-        for (access_list k = 0; k < LIST_COUNT; k++) {
-                if (k != LIST_RECEIPTS && !is_in_order(&from[k]))
+        for (access_list k = 0; k < LIST_RECEIPTS; k++)
+                if (!is_in_order(&from[k]))
                         return RQ_ECORRUPT;
-                for (size_t i = 0; i < from[k].count && !d.failed; i++)
-                        (void) draft_insert(&d, k, i, from[k].items[i]);
+        access_catalog *made = catalog_of(message);
+        if (made == NULL)
+                return RQ_ENOMEM;
+        *ret_catalog = made;
+        return RQ_OK;
+}
+
+Rq__Catalog *access_message_unpack(rq_bytes bytes) {
+        return rq__catalog__unpack(access_allocator, bytes.size, bytes.data);
+}
+
+void access_message_free(Rq__Catalog *message) {
+        item_list lists[LIST_COUNT];
+        if (message != NULL && message->access != NULL) {
+                lists_of(message->access, lists);
+                release_items(lists);
+                put_lists(message->access, lists);
         }
-        const rq_err r = draft_commit(&d, &made);
-        if (r >= 0)
-                *ret_catalog = made;
-        return r;
+        rq__catalog__free_unpacked(message, access_allocator);
 }
 
 access_catalog *access_catalog_share(access_catalog *a) {
@@ -328,25 +421,39 @@ access_catalog *access_catalog_share(access_catalog *a) {
 }
 
 access_catalog *access_catalog_release(access_catalog *a) {
-        item_list lists[LIST_COUNT];
         if (a == NULL || atomic_fetch_sub(&a->references, 1) > 1)
                 return NULL;
-        lists_of(&a->content, lists);
-        lists_done(lists);
+        release_items(a->lists);
+        for (access_list k = 0; k < LIST_COUNT; k++)
+                free(a->lists[k].items);
+        rq_buf_done(&a->recent);
         free(a);
         return NULL;
 }
 
 const Rq__AccessCatalog *access_catalog_content(const access_catalog *a) { return a != NULL ? &a->content : NULL; }
 uint64_t access_catalog_index(const access_catalog *a) { return a != NULL ? a->content.index : 0; }
-uint64_t access_catalog_hash(const access_catalog *a) { return a != NULL ? a->hash : 0; }
+uint64_t access_catalog_altered_index(const access_catalog *a) { return a != NULL ? a->altered_index : 0; }
+
+static uint64_t hash_of_head(const Rq__AccessCatalog *c) {
+        return rq_hash_mix(c->index, (c->enabled ? 1U : 0U) | (c->was_emptied ? 2U : 0U));
+}
+
+uint64_t access_catalog_hash(const access_catalog *a) {
+        return a != NULL ? rq_hash_mix(hash_of_head(&a->content), a->sums.hash + a->sums.receipts_hash) : 0;
+}
+
+uint64_t access_catalog_hash_0_5(const access_catalog *a) {
+        uint64_t hash = hash_of_head(&a->content);
+        for (const item_list *l = a->lists; l < a->lists + LIST_COUNT; l++)
+                for (size_t i = 0; i < l->count; i++)
+                        hash = rq_hash_mix(hash, head_of(l->items[i])->crc);
+        return hash;
+}
 
 uint64_t access_catalog_due_us(const access_catalog *a, const steady_clock *clock) {
         uint64_t due_us = 0;
-        for (size_t i = 0; a != NULL && i < a->content.n_tokens; i++) {
-                const uint64_t at_us = access_token_due_us(a->content.tokens[i], clock);
-                if (at_us != 0 && (due_us == 0 || at_us < due_us))
-                        due_us = at_us;
-        }
+        for (size_t i = 0; a != NULL && i < a->content.n_tokens; i++)
+                due_us = due_first_us(due_us, access_token_due_us(a->content.tokens[i], clock));
         return due_us;
 }

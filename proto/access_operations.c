@@ -136,13 +136,11 @@ static bool check_database(const operation *op, uint64_t *ret_number) {
                 refuse(op, ERROR_NO_DATABASE, "there is no database with the number %" PRIu64, *ret_number);
         if (name[0] == '\0' || strcmp(name, DEFAULT_DATABASE_NAME) == 0)
                 return draft_is_sound(op->draft);
-        for (size_t i = 0; i < op->databases->count; i++) {
-                const catalog_entry *e = &op->databases->entries[i];
-                if (e->state != DATABASE_DROPPED && strcmp(e->name, name) == 0) {
+        for (const catalog_entry *e = NULL; (e = catalog_next_named(op->databases, name, e)) != NULL;)
+                if (e->state != DATABASE_DROPPED) {
                         *ret_number = e->number;
                         return true;
                 }
-        }
         refuse(op, ERROR_NO_DATABASE, "there is no database \"%.64s\"", database_name_is_valid(name) ? name : "");
         return false;
 }

@@ -1,4 +1,4 @@
-/* The rules of the catalog. catalog_format.c has its bytes. */
+/* The rules of the catalog. catalog_entries.c has its memory, and catalog_format.c its bytes. */
 #include "catalog.h"
 
 #include <stdio.h>
@@ -12,54 +12,12 @@
 #include "log_entry.pb-c.h"
 #include "wire.h"
 
-void catalog_done(database_catalog *c) {
-        free(c->entries);
-        free(c->receipts);
-        rq_buf_done(&c->events);
-        (void) access_catalog_release(c->access);
-        *c = (database_catalog) {0};
-}
-
-rq_err catalog_copy(const database_catalog *c, database_catalog *ret_copy) {
-        catalog_entry *entries = calloc(c->count + 1, sizeof *entries);
-        catalog_receipt *receipts = calloc(c->receipt_count + 1, sizeof *receipts);
-        rq_buf events = {0};
-        if (entries == NULL || receipts == NULL || rq_buf_append_bytes(&events, rq_buf_bytes(&c->events)) < 0) {
-                free(entries);
-                free(receipts);
-                return RQ_ENOMEM;
-        }
-        if (c->receipt_count > 0)
-                memcpy(receipts, c->receipts, c->receipt_count * sizeof *receipts);
-        if (c->count > 0)
-                memcpy(entries, c->entries, c->count * sizeof *entries);
-        *ret_copy = *c;
-        ret_copy->entries = entries;
-        ret_copy->receipts = receipts;
-        ret_copy->events = events;
-        ret_copy->capacity = c->count + 1;
-        ret_copy->access = access_catalog_share(c->access);
-        return RQ_OK;
-}
-
 bool database_name_is_valid(const char *name) {
         const size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_");
         return size > 0 && size <= DATABASE_NAME_BYTES_MAX && name[size] == '\0' && name[0] != '-' && name[0] != '_';
 }
 
 /* --- lookups ---------------------------------------------------------------------------------- */
-
-catalog_entry *catalog_find(const database_catalog *c, uint64_t number) {
-        size_t low = 0, high = c->count;
-        while (low < high) {
-                const size_t middle = low + (high - low) / 2;
-                if (c->entries[middle].number < number)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
-        return low < c->count && c->entries[low].number == number ? &c->entries[low] : NULL;
-}
 
 static bool is_named(const catalog_entry *e, const char *name, uint64_t number) {
         return (number == 0 || e->number == number) && strcmp(e->name, name) == 0;
@@ -74,11 +32,9 @@ static bool is_dropped_before(const catalog_entry *a, const catalog_entry *b) {
 /* number 0: any. Of several dropped ones, the one that was dropped last. */
 static catalog_entry *find(const database_catalog *c, database_state state, const char *name, uint64_t number) {
         catalog_entry *found = NULL;
-        for (size_t i = 0; i < c->count; i++) {
-                catalog_entry *e = &c->entries[i];
-                if (e->state == state && is_named(e, name, number) && (found == NULL || !is_dropped_before(e, found)))
+        for (catalog_entry *e = NULL; (e = catalog_next_named(c, name, e)) != NULL;)
+                if (e->state == state && is_named(e, name, number) && (found == NULL || is_dropped_before(found, e)))
                         found = e;
-        }
         return found;
 }
 
@@ -144,22 +100,6 @@ bool catalog_has_dropped(const database_catalog *c, uint64_t number) {
         return e != NULL ? e->state == DATABASE_DROPPED : number != DEFAULT_DATABASE && number <= c->index;
 }
 
-void catalog_summarize(database_catalog *c) {
-        c->due_us = access_catalog_due_us(c->access, &c->clock);
-        c->switches_hash = c->default_switches;
-        c->present_hash = 0;
-        for (size_t i = 0; i < c->count; i++) {
-                const catalog_entry *e = &c->entries[i];
-                const uint64_t at_us = catalog_entry_due_us(e, &c->clock);
-                if (e->state == DATABASE_LIVE && e->switches != 0)
-                        c->switches_hash = rq_hash_mix(rq_hash_mix(c->switches_hash, e->number), e->switches);
-                if (e->state != DATABASE_DROPPED)
-                        c->present_hash = rq_hash_mix(c->present_hash, e->number);
-                if (at_us != 0 && (c->due_us == 0 || at_us < c->due_us))
-                        c->due_us = at_us;
-        }
-}
-
 /* A database that was dropped at a date that is now in the future gets its whole period from now on. */
 static void redate(catalog_entry *e, uint64_t now_us) {
         const uint64_t since_us = kept_since_us(e);
@@ -183,6 +123,7 @@ static void keep_entries(database_catalog *c, size_t count, const record_header 
         if (count < c->count && header->feature_level >= CATALOG_RULES_0_6)
                 c->purged_index = header->index;
         c->count = count;
+        catalog_index_names(c);
 }
 
 rq_err catalog_advance(database_catalog *c, const record_header *header, bool *ret_changed) {
@@ -302,15 +243,13 @@ static rq_err update_receipts(const change *ch) {
  * covers entries that have no receipt. */
 static bool is_repeated(const change *ch, bool drops) {
         const database_catalog *c = ch->catalog;
-        for (size_t i = 0; i < c->count && ch->asked->key != 0; i++) {
-                const catalog_entry *e = &c->entries[i];
-                if ((drops ? e->drop_key : e->create_key) == ch->asked->key && is_named(e, ch->asked->name, 0)) {
-                        ch->outcome->number = e->number;
+        for (const catalog_entry *e = NULL; (e = catalog_next_named(c, ch->asked->name, e)) != NULL;) {
+                if (ch->asked->key != 0 && (drops ? e->drop_key : e->create_key) == ch->asked->key) {
+                        ch->outcome->number = e->number; /* of several, the oldest */
                         ch->outcome->repeated = true;
-                        return true;
                 }
         }
-        return false;
+        return ch->outcome->repeated;
 }
 
 /* Whether one more database may be live under the name. */
@@ -318,14 +257,11 @@ static bool admit(const change *ch) {
         const database_catalog *c = ch->catalog;
         const char *name = ch->asked->name;
         const size_t most = has_rules_0_6(ch) ? DATABASES_MAX : DATABASES_MAX_0_5;
-        size_t in_use = 0;
-        for (size_t i = 0; i < c->count; i++)
-                in_use += c->entries[i].state != DATABASE_DROPPED;
         if (find(c, DATABASE_LIVE, name, 0) != NULL)
                 refuse(ch, ERROR_DATABASE_EXISTS, "the database \"%.64s\" already exists", name);
         else if (find(c, DATABASE_STAGED, name, 0) != NULL)
                 refuse(ch, ERROR_DATABASE_EXISTS, "the database \"%.64s\" is being loaded: wait, or purge it", name);
-        else if (in_use >= most)
+        else if (c->present_count >= most)
                 refuse(ch, ERROR_TOO_MANY_DATABASES, "the cluster has its limit of %zu databases: drop one first%s",
                        most, has_rules_0_6(ch) ? "" : ", or upgrade all nodes to version 0.6");
         return ch->outcome->error == ERROR_NONE;
@@ -348,8 +284,7 @@ static void create(const change *ch, bool forks) {
                 return;
         }
         const bool staged = !forks && asked->staged;
-        catalog_entry *e = &c->entries[c->count++];
-        *e = (catalog_entry) {
+        catalog_entry e = {
                 .number = ch->header->index, .state = staged ? DATABASE_STAGED : DATABASE_LIVE,
                 .foreign_keys = !forks && asked->foreign_keys, .is_fork = forks,
                 .source = source != NULL ? source->number : DEFAULT_DATABASE,
@@ -358,8 +293,9 @@ static void create(const change *ch, bool forks) {
                 .is_namespace = asked->is_namespace && has_rules_0_5(ch),
                 .switches = known_switches(ch, asked->switches_on),
         };
-        (void) snprintf(e->name, sizeof e->name, "%s", asked->name);
-        ch->outcome->number = e->number;
+        (void) snprintf(e.name, sizeof e.name, "%s", asked->name);
+        catalog_append(c, &e);
+        ch->outcome->number = e.number;
 }
 
 /* The database that the change names. NULL: it is refused. */
@@ -472,9 +408,8 @@ static void note_name_holder(const change *ch) {
         if (holder == NULL || holder->state != DATABASE_LIVE || operation == RQ__CATALOG_CHANGE__OPERATION__SET_LIMIT ||
             sets_switches(ch))
                 return;
-        for (size_t i = 0; i < c->count; i++) {
-                catalog_entry *e = &c->entries[i];
-                if (e->state != DATABASE_DROPPED || !is_named(e, holder->name, 0))
+        for (catalog_entry *e = NULL; (e = catalog_next_named(c, holder->name, e)) != NULL;) {
+                if (e->state != DATABASE_DROPPED)
                         continue;
                 has_namesake = true;
                 e->took_name_index = 0;
@@ -503,6 +438,7 @@ static rq_err change_access(const change *ch) {
         access_outcome outcome;
         const rq_err r = access_catalog_change(&ch->catalog->access, ch->catalog, ch->header, ch->asked->access,
                                                &outcome);
+        ch->catalog->due_us = due_first_us(ch->catalog->due_us, outcome.due_us);
         if (r >= 0 && outcome.error != ERROR_NONE)
                 refuse(ch, outcome.error, "%s", outcome.text);
         else if (r >= 0)
@@ -528,6 +464,7 @@ static rq_err perform_with_access(const change *ch) {
         c->count = count;
         if (changed != NULL)
                 *changed = before;
+        catalog_index_names(c);
         return r;
 }
 
@@ -630,16 +567,15 @@ uint32_t catalog_switches_of(rq_bytes body) {
         return (uint32_t) (number_in(body, SWITCHES_ON_FIELD) | number_in(body, SWITCHES_OFF_FIELD));
 }
 
-static rq_err reserve_one(database_catalog *c) {
-        if (c->count < c->capacity)
-                return RQ_OK;
-        const size_t capacity = c->capacity * 2 + 8;
-        catalog_entry *entries = reallocarray(c->entries, capacity, sizeof *entries);
-        if (entries == NULL)
-                return RQ_ENOMEM;
-        c->entries = entries;
-        c->capacity = capacity;
-        return RQ_OK;
+/* count: of the entries before the change. change_access() has already noted when new tokens are due. */
+static void update_summary(const change *ch, size_t count) {
+        database_catalog *c = ch->catalog;
+        const bool only_adds = (c->count > count || ch->asked->operation == RQ__CATALOG_CHANGE__OPERATION__ACCESS) &&
+                               access_catalog_altered_index(c->access) != ch->header->index;
+        if (!only_adds)
+                catalog_summarize(c);
+        else if (c->count > count)
+                catalog_summarize_entry(c, &c->entries[count]);
 }
 
 /* Protobuf reports a failed allocation like a malformed message, and only the latter is an outcome. */
@@ -656,9 +592,10 @@ static void deallocate(void *arg, void *memory) {
 
 rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes body, catalog_outcome *ret_outcome) {
         catalog_outcome outcome = {0};
+        const size_t count = c->count;
         bool lacks_memory = false;
         ProtobufCAllocator allocator = { .alloc = allocate, .free = deallocate, .allocator_data = &lacks_memory };
-        if (reserve_one(c) < 0)
+        if (catalog_reserve(c, 1) < 0)
                 return RQ_ENOMEM;
         Rq__CatalogChange *asked = rq__catalog_change__unpack(&allocator, body.size, body.data);
         const change ch = { .catalog = c, .header = header, .asked = asked, .outcome = &outcome };
@@ -673,15 +610,17 @@ rq_err catalog_apply(database_catalog *c, const record_header *header, rq_bytes 
                 if (r >= 0 && outcome.number != 0 && header->feature_level >= CATALOG_RULES_0_6)
                         r = catalog_events_add(c, header->index, asked->operation, outcome.number, asked->name);
         }
+        if (asked != NULL && r >= 0)
+                update_summary(&ch, count);
         rq__catalog_change__free_unpacked(asked, &allocator);
         if (r < 0)
                 return r;
-        catalog_summarize(c);
         if (outcome.error != ERROR_NONE)
                 outcome.number = 0;
         outcome.hash = rq_hash_mix(rq_hash_mix(outcome.number, c->count), outcome.error == ERROR_NONE);
         if (c->access != NULL)
-                outcome.hash = rq_hash_mix(outcome.hash, access_catalog_hash(c->access));
+                outcome.hash = rq_hash_mix(outcome.hash, has_rules_0_6(&ch) ? access_catalog_hash(c->access)
+                                                                            : access_catalog_hash_0_5(c->access));
         *ret_outcome = outcome;
         return RQ_OK;
 }

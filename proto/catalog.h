@@ -37,6 +37,7 @@ typedef struct catalog_entry {
         uint64_t source, created_us, dropped_us, expires_us, size_limit, create_key, drop_key;
         uint64_t lost_name_index, took_name_index, dropped_index;
         uint64_t durable_index, bytes; /* the owner's: catalog_apply() neither reads nor changes them */
+        uint32_t next_in_bucket;       /* as in database_catalog.buckets */
 } catalog_entry;
 
 /* As CatalogReceipt in catalog.proto. */
@@ -47,6 +48,7 @@ typedef struct database_catalog {
         uint64_t index, term;   /* the owner's */
         catalog_entry *entries; /* by rising number */
         size_t count, capacity;
+        uint32_t *buckets;      /* `capacity` chains of entries by the hash of their name: 1 + a position, or 0 */
         uint64_t due_us;        /* the entry clock at which the next database or token is deleted; 0: none is */
         access_catalog *access; /* NULL: the cluster has never had one */
         catalog_receipt *receipts; /* in log order */
@@ -58,6 +60,8 @@ typedef struct database_catalog {
         uint32_t default_switches;
         uint64_t switches_hash;    /* changes with the switches of live databases; 0: all are off */
         uint64_t present_hash;     /* changes with the set of databases that are not dropped */
+        size_t present_count;
+        uint64_t full_hash;        /* changes with the set of full databases; 0: there is none */
 } database_catalog;
 
 void catalog_done(database_catalog *c);
@@ -66,12 +70,21 @@ rq_err catalog_copy(const database_catalog *c, database_catalog *ret_copy); /* E
 /* 1 to 63 of a-z, 0-9, '-' and '_', beginning with a letter or digit. */
 bool database_name_is_valid(const char *name);
 
+/* Makes space for so many more entries. Errors: RQ_ENOMEM. */
+rq_err catalog_reserve(database_catalog *c, size_t more);
+/* Needs reserved space, and a number above all others. */
+void catalog_append(database_catalog *c, const catalog_entry *entry);
+/* To be called after entries were removed. */
+void catalog_index_names(database_catalog *c);
+
 /* NULL: there is none. */
 catalog_entry *catalog_find(const database_catalog *c, uint64_t number);
 
 /* Whether the database of this number exists, and has this switch on. */
 bool catalog_has_switch(const database_catalog *c, uint64_t number, setting_id id);
 catalog_entry *catalog_find_live(const database_catalog *c, const char *name);
+/* Walks the entries of this name, in any state, by falling number. previous: NULL for the first. */
+catalog_entry *catalog_next_named(const database_catalog *c, const char *name, const catalog_entry *previous);
 /* Whether it is dropped or purged. False for a number that the catalog has not reached. */
 bool catalog_has_dropped(const database_catalog *c, uint64_t number);
 
@@ -87,8 +100,20 @@ bool catalog_entry_takes(const catalog_entry *entry, uint8_t kind);
 
 /* The entry clock at which a dropped or staged database is deleted, unless the clock jumps again. 0: never. */
 uint64_t catalog_entry_due_us(const catalog_entry *e, const steady_clock *clock);
-/* Computes due_us and the hashes. */
+/* Computes due_us, present_count and the hashes; the second only adds an entry that was just appended. */
 void catalog_summarize(database_catalog *c);
+void catalog_summarize_entry(database_catalog *c, const catalog_entry *e);
+
+/* Whether it is above its size limit, and not dropped. */
+bool catalog_entry_is_full(const catalog_entry *e);
+void catalog_set_bytes(database_catalog *c, catalog_entry *e, uint64_t bytes);
+
+/* Identifies the databases of a catalog, with their states and switches. {0} is that of an empty one. */
+typedef struct catalog_stamp { uint64_t count, last_number, switches_hash, present_hash; } catalog_stamp;
+
+catalog_stamp catalog_stamp_of(const database_catalog *c);
+/* Whether the catalog differs from the stamped one only by further entries, if at all. */
+bool catalog_extends(const database_catalog *c, const catalog_stamp *earlier);
 
 /* Follows the record's clock, and removes all that has expired: databases, their grants, and tokens. To be called for
  * every record of the log, whatever its kind, before anything else is done with it. *ret_changed: something was

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "access_delta.h"
 #include "base/checksum.h"
 #include "catalog_events.h"
 
@@ -128,7 +129,11 @@ static rq_err append_clock(const database_catalog *c, rq_buf *out) {
 rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *query, rq_buf *out) {
         const uint64_t index = access_catalog_index(c->access);
         const rq_err r = catalog_pack(c, query->no_databases ? "" : query->name[0] != '\0' ? query->name : NULL, out);
-        return r < 0 || !query->access ? r : append_access(c, index, query->known_index != index, out);
+        if (r < 0 || !query->access)
+                return r;
+        const bool is_enough = query->known_index == index ||
+                               (query->takes_delta && access_delta_pack(c->access, query->known_index, out) >= 0);
+        return append_access(c, index, !is_enough, out);
 }
 
 static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
@@ -137,8 +142,7 @@ static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
                 return RQ_ECORRUPT;
         if ((unsigned) m->state > DATABASE_STAGED)
                 return RQ_EVERSION;
-        catalog_entry *e = &c->entries[c->count++];
-        *e = (catalog_entry) {
+        catalog_entry e = {
                 .number = m->number, .state = (database_state) m->state, .foreign_keys = m->foreign_keys,
                 .is_fork = m->is_fork, .source = m->source, .created_us = m->created_us, .dropped_us = m->dropped_us,
                 .expires_us = m->expires_us, .size_limit = m->size_limit, .create_key = m->create_key,
@@ -146,23 +150,23 @@ static rq_err take_entry(database_catalog *c, const Rq__CatalogEntry *m) {
                 .is_namespace = m->is_namespace, .lost_name_index = m->lost_name_index,
                 .took_name_index = m->took_name_index, .dropped_index = m->dropped_index, .switches = m->switches,
         };
-        memcpy(e->name, m->name, strlen(m->name) + 1);
+        memcpy(e.name, m->name, strlen(m->name) + 1);
+        catalog_append(c, &e);
         return RQ_OK;
 }
 
 static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_catalog) {
         errno = 0;
-        Rq__Catalog *m = rq__catalog__unpack(NULL, bytes.size, bytes.data);
+        Rq__Catalog *m = access_message_unpack(bytes);
         if (m == NULL) /* a lack of memory must not become the outcome of a log entry */
                 return errno == ENOMEM ? RQ_ENOMEM : RQ_ECORRUPT;
         database_catalog c = {
                 .index = m->index, .term = m->term,
-                .entries = calloc(m->n_databases + 1, sizeof(catalog_entry)), .capacity = m->n_databases + 1,
                 .receipts = calloc(m->n_receipts + 1, sizeof(catalog_receipt)), .receipt_count = m->n_receipts,
                 .clock_reset_term = m->clock_reset_term, .default_switches = m->default_switches,
                 .purged_index = m->purged_index,
         };
-        rq_err r = c.entries != NULL && c.receipts != NULL ? RQ_OK : RQ_ENOMEM;
+        rq_err r = c.receipts != NULL ? catalog_reserve(&c, m->n_databases) : RQ_ENOMEM;
         if (r >= 0 && !steady_clock_decode(rq_bytes_of(m->clock.data, m->clock.len), &c.clock))
                 r = RQ_ECORRUPT;
         for (size_t i = 0; i < m->n_receipts && r >= 0; i++) {
@@ -176,7 +180,7 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
         if (r >= 0 && with_access && m->access != NULL)
                 r = m->access->index > 0 && m->access->index <= m->index ? access_catalog_from(m->access, &c.access)
                                                                          : RQ_ECORRUPT;
-        rq__catalog__free_unpacked(m, NULL);
+        access_message_free(m);
         if (r < 0) {
                 catalog_done(&c);
                 return r;

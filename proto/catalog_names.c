@@ -7,11 +7,9 @@
 #include "base/keyed_hash.h"
 
 /* Entries are only appended, with a higher number, or removed. */
-static uint64_t version_of_first(const database_catalog *c, size_t count) {
-        return count > 0 ? c->entries[count - 1].number * (CATALOG_ENTRIES_MAX + 1) + count : 0;
+uint64_t catalog_names_version(const database_catalog *c) {
+        return c->count > 0 ? c->entries[c->count - 1].number * (CATALOG_ENTRIES_MAX + 1) + c->count : 0;
 }
-
-uint64_t catalog_names_version(const database_catalog *c) { return version_of_first(c, c->count); }
 
 static void put_hash(uint8_t *out, rq_bytes name, bool is_namespace) {
         uint8_t lower[DATABASE_NAME_BYTES_MAX + 1] = {0};
@@ -23,28 +21,42 @@ static void put_hash(uint8_t *out, rq_bytes name, bool is_namespace) {
 
 static int compare(const void *a, const void *b) { return memcmp(a, b, CATALOG_NAME_HASH_BYTES); }
 
-static void insert(uint8_t *hashes, size_t count, const catalog_entry *entry) {
-        uint8_t hash[CATALOG_NAME_HASH_BYTES];
+rq_err catalog_names_pack(const database_catalog *c, size_t first, rq_buf *out) {
+        const size_t start = out->size;
+        const rq_err r = rq_buf_reserve(out, (c->count - first) * CATALOG_NAME_HASH_BYTES + 1);
+        if (r < 0)
+                return r;
+        for (size_t i = first; i < c->count; i++, out->size += CATALOG_NAME_HASH_BYTES)
+                put_hash(out->data + out->size, rq_bytes_text(c->entries[i].name), c->entries[i].is_namespace);
+        qsort(out->data + start, c->count - first, CATALOG_NAME_HASH_BYTES, compare);
+        return RQ_OK;
+}
+
+static size_t count_below(const uint8_t *hashes, size_t count, const uint8_t *hash) {
         size_t low = 0;
-        put_hash(hash, rq_bytes_text(entry->name), entry->is_namespace);
         for (size_t high = count; low < high;) {
                 const size_t middle = (low + high) / 2;
-                if (compare(hashes + middle * sizeof hash, hash) < 0)
+                if (compare(hashes + middle * CATALOG_NAME_HASH_BYTES, hash) < 0)
                         low = middle + 1;
                 else
                         high = middle;
         }
-        memmove(hashes + (low + 1) * sizeof hash, hashes + low * sizeof hash, (count - low) * sizeof hash);
-        memcpy(hashes + low * sizeof hash, hash, sizeof hash);
+        return low;
 }
 
-rq_bytes catalog_names_update(catalog_names *names, const database_catalog *c) {
-        const size_t count = c->count < CATALOG_ENTRIES_MAX ? c->count : CATALOG_ENTRIES_MAX;
-        const bool has_one_more = count > 0 && names->version == version_of_first(c, count - 1);
-        for (size_t i = has_one_more ? count - 1 : 0; i < count; i++)
-                insert(names->hashes, i, &c->entries[i]);
-        names->version = catalog_names_version(c);
-        return rq_bytes_of(names->hashes, count * CATALOG_NAME_HASH_BYTES);
+/* From the end, so that each hash moves once. */
+rq_err catalog_names_merge(rq_buf *names, rq_bytes added) {
+        const size_t size = CATALOG_NAME_HASH_BYTES;
+        const rq_err r = rq_buf_reserve(names, added.size);
+        for (size_t left = added.size / size, unmoved = names->size / size; r >= 0 && left > 0; left--) {
+                const uint8_t *hash = added.data + (left - 1) * size;
+                const size_t at = count_below(names->data, unmoved, hash);
+                memmove(names->data + (at + left) * size, names->data + at * size, (unmoved - at) * size);
+                memcpy(names->data + (at + left - 1) * size, hash, size);
+                names->size += size;
+                unmoved = at;
+        }
+        return r;
 }
 
 static bool contains(rq_bytes names, rq_bytes name, bool is_namespace) {

@@ -12,14 +12,10 @@ enum { CATALOG_NAME_HASH_BYTES = 8, CATALOG_NAMES_BYTES_MAX = CATALOG_ENTRIES_MA
 /* Changes whenever the set does. */
 uint64_t catalog_names_version(const database_catalog *c);
 
-/* {0} is the set of an empty catalog. */
-typedef struct catalog_names {
-        uint64_t version;
-        uint8_t hashes[CATALOG_NAMES_BYTES_MAX];
-} catalog_names;
-
-/* Brings the set up to date, and returns its bytes. One new database costs one hash. */
-rq_bytes catalog_names_update(catalog_names *names, const database_catalog *c);
+/* Appends the set of the entries from this position on. Errors: RQ_ENOMEM. */
+rq_err catalog_names_pack(const database_catalog *c, size_t first, rq_buf *out);
+/* Adds one set to another. Errors: RQ_ENOMEM. */
+rq_err catalog_names_merge(rq_buf *names, rq_bytes added);
 
 /* Both ignore case, and accept any text. */
 bool catalog_names_have(rq_bytes names, rq_bytes name);

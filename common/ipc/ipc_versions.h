@@ -1,13 +1,13 @@
 /* The versions of the protocol between the services of a node. Compare a peer's minor only with these names.
  *
- * Releases 0.1 to 0.4 have the minors 6, 13, 15 and 17, so additions up to minor 6 need no check.
+ * Releases 0.1 to 0.5 have the minors 6, 13, 15, 17 and 18, so additions up to minor 6 need no check.
  * proto/README.md lists the messages and fields of each minor. */
 #ifndef RQ_IPC_VERSIONS_H
 #define RQ_IPC_VERSIONS_H
 
 enum {
         IPC_VERSION        = 1,
-        IPC_PROTOCOL_MINOR = 18, /* of this build; an older receiver can ignore what a minor adds */
+        IPC_PROTOCOL_MINOR = 19, /* of this build; an older receiver can ignore what a minor adds */
         IPC_FEATURE_LEVEL  = 1,  /* for additions that all services must know before they are used */
 };
 
@@ -33,6 +33,7 @@ enum {
         IPC_MINOR_STRICT_UNDO    = 18, /* an older store would ignore the option */
         IPC_MINOR_NAMED_HORIZON  = 18, /* an older service would use the default database's horizon */
         IPC_MINOR_DATABASE_MARKS = 18, /* an older service would take all marks for the default database's */
+        IPC_MINOR_NEW_DATABASES  = 19, /* an older gateway would take AccessState.only_new for all databases */
 };
 
 #endif

@@ -139,7 +139,6 @@ static void store_free(void *state) {
         gateways_done(&s->gateways);
         s->change_links = change_links_free(s->change_links);
         s->router = router_free(s->router);
-        rq_buf_done(&s->told_full);
         mark_table_done(&s->marks.table);
         inventory_done(&s->inventory);
         database_totals_done(&s->totals);

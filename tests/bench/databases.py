@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Named databases against their targets. Takes about 30 minutes, and 4 GB of disk. Exits with 1 if a target is missed.
+"""Named databases against their targets. Takes about 45 minutes, and 6 GB of disk. Exits with 1 if a target is missed.
 
 costs.py checks the remaining target: the instruction budgets of the default database.
 """
@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
 from cluster_nodes import ask, document, wait_for
+from database_fleet import Fleet
 from database_neighbors import RESOURCES, Neighbors
 from rqnode import Node, exit_on_sigterm
 
@@ -216,14 +217,55 @@ def measure_neighbors(args, nodes):
         yield report("  elections", run.elections, "", 0)
 
 
+def measure_fleet(args, nodes):
+    """Two clusters, one with a tenth of the other's databases. Short measurements alternate between them."""
+    pair = [Fleet(args, nodes, count) for count in (args.fleet // 10, args.fleet)]
+    print("%d databases with owners, compared with %d" % (args.fleet, args.fleet // 10))
+
+    def compare(name, few, many, unit, target):
+        return report(name, many / few, "times", target, "%.3f and %.3f %s" % (many, few, unit))
+
+    def compare_medians(name, rounds, unit, target):
+        return compare(name + ", median", *map(statistics.median, zip(*rounds)), unit, target)
+
+    def compare_task(name, task):
+        few, many = (fleet.cost_of(task) for fleet in pair)
+        yield compare(name, few.seconds, many.seconds, "s", 12)
+        yield compare("  CPU", few.cpu_seconds, many.cpu_seconds, "s", 12)
+        yield report("  peak memory of a node (PSS)", many.peak_mib, "MiB", 500, "and %.0f MiB" % few.peak_mib)
+
+    def selects(positions):
+        clients = [fleet.node.client(PATIENCE) for fleet in pair]
+        return [[milliseconds(fleet.as_owner, client, fleet.active[i], "query", SELECT) for fleet, client in zip(pair, clients)] for i in positions]
+
+    yield compare("CPU to create them", *(fleet.cost_of(Fleet.create).cpu_seconds for fleet in pair), "s", 12)
+    yield from compare_task("migration", Fleet.migrate)
+    yield report("memory under load (PSS)", pair[1].cost_of(Fleet.load).peak_mib, "MiB", 500, "and %.0f MiB" % pair[0].cost_of(Fleet.load).peak_mib)
+    yield compare_medians("SELECT by key in each active database", selects(list(range(len(pair[0].active))) * 2), "ms", 1.1)
+    yield compare_medians("SELECT by key in one database", selects([0] * 5000), "ms", 1.1)
+    for fleet in pair:
+        fleet.wait_until_closed()
+    few, many = (fleet.cost_of(lambda _: time.sleep(5)) for fleet in pair)
+    yield report("idle memory after that (PSS)", many.peak_mib, "MiB", 100, "and %.0f MiB; CPU %.1f %%" % (few.peak_mib, 100 * many.cpu_seconds / many.seconds))
+    yield from compare_task("backup --all", Fleet.back_up)
+    yield compare_medians("restart", [[fleet.restart_seconds() for fleet in pair] for _ in range(7)], "s", 3)
+    for fleet in pair:
+        fleet.drop_log()
+    yield from compare_task("a new node's snapshot", Fleet.join)
+    for fleet in pair:
+        fleet.join()
+    yield compare_medians("failover", [[fleet.failover_seconds() for fleet in pair] for _ in range(7)], "s", 1.5)
+
+
 def main():
     parts = {"idle": measure_idle, "creation": measure_creation, "active": measure_active, "own-write": measure_own_write,
-             "isolation": measure_isolation, "throughput": measure_throughput, "neighbors": measure_neighbors}
+             "isolation": measure_isolation, "throughput": measure_throughput, "neighbors": measure_neighbors, "fleet": measure_fleet}
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rqd", default=os.path.join(HERE, "../../build-package/bin/rqd"))
     parser.add_argument("--dir", help="parent of the data directories (default: temporary)")
     parser.add_argument("--only", choices=parts, action="append")
     parser.add_argument("--databases", type=int, default=1000)
+    parser.add_argument("--fleet", type=int, default=10000, metavar="COUNT", help="databases in the part fleet, of which a tenth are active")
     parser.add_argument("--seconds", type=float, default=4, help="of each load")
     parser.add_argument("--long-write", type=float, default=20, metavar="SECONDS")
     parser.add_argument("--resource", choices=RESOURCES, action="append", metavar="NAME", help="for neighbors (default: all): " + ", ".join(RESOURCES))

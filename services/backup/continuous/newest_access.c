@@ -29,7 +29,9 @@ static rq_err follow(database_catalog *c, rq_bytes records, purged_grants *purge
                 record_header header;
                 catalog_outcome outcome;
                 bool has_expired;
-                RQ_CLEANUP(access_releasep) access_catalog *before = access_catalog_share(c->access);
+                /* A shared catalog is copied by each change. */
+                RQ_CLEANUP(access_releasep) access_catalog *before =
+                        purged != NULL && purged->unseen_count > 0 ? access_catalog_share(c->access) : NULL;
                 r = record_header_decode(records.data + at, &header);
                 if (r < 0)
                         break;

@@ -382,7 +382,7 @@ typedef struct planning {
         plan_kind kind;
         uint16_t feature_level;
         bool pretty;
-        access_loan *loan;
+        access_catalog *share; /* keeps `access` */
         const Rq__AccessCatalog *access;
         database_catalog databases;
         access_order *order;
@@ -424,7 +424,7 @@ static void on_import_checked(exchange *ex, json_t *problems) {
 static void on_planned(parsing *work, exchange *ex) {
         RQ_CLEANUP(rq_freep) planning *p = RQ_LIST_ENTRY(work, planning, parsing);
         const uint64_t index = p->access->index;
-        access_loan_end(p->loan);
+        (void) access_catalog_release(p->share);
         catalog_done(&p->databases);
         json_decref(p->body);
         if (ex == NULL) {
@@ -450,9 +450,7 @@ static void on_planned(parsing *work, exchange *ex) {
 static void start_planning(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         job *j = job_of(ex);
         planning *p = calloc(1, sizeof *p);
-        if (p == NULL || (p->loan = access_copy_lend(&ex->gw->access_copy)) == NULL ||
-            catalog_copy(databases, &p->databases) < 0) {
-                access_loan_end(p != NULL ? p->loan : NULL);
+        if (p == NULL || catalog_copy(databases, &p->databases) < 0) {
                 free(p);
                 api_refuse_busy(ex);
                 return;
@@ -463,6 +461,7 @@ static void start_planning(exchange *ex, const Rq__AccessCatalog *access, const 
                                                           : PLAN_DIFF;
         p->feature_level = (uint16_t) ex->gw->node.feature_level;
         p->pretty = ex->params.pretty;
+        p->share = access_catalog_share(ex->gw->access_copy.owner);
         p->access = access;
         p->order = RQ_TAKE(j->order, NULL);
         p->body = RQ_TAKE(j->body, NULL);

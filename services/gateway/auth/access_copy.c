@@ -1,35 +1,10 @@
 #include "auth/access_copy.h"
 
-#include <stdlib.h>
-
-struct access_loan {
-        unsigned holders; /* including the copy */
-        Rq__Catalog *message;
-};
-
-access_loan *access_copy_lend(access_copy *copy) {
-        if (copy->loan == NULL) {
-                if ((copy->loan = malloc(sizeof *copy->loan)) == NULL)
-                        return NULL;
-                *copy->loan = (access_loan) { .holders = 1, .message = copy->message };
-        }
-        copy->loan->holders++;
-        return copy->loan;
-}
-
-void access_loan_end(access_loan *loan) {
-        if (loan == NULL || --loan->holders > 0)
-                return;
-        rq__catalog__free_unpacked(loan->message, NULL);
-        free(loan);
-}
+#include "access_delta.h"
+#include "base/cleanup.h"
 
 void access_copy_done(access_copy *copy) {
-        if (copy->loan == NULL)
-                rq__catalog__free_unpacked(copy->message, NULL);
-        access_loan_end(copy->loan);
-        copy->loan = NULL;
-        copy->message = NULL;
+        copy->owner = access_catalog_release(copy->owner);
         copy->catalog = NULL;
 }
 
@@ -52,21 +27,36 @@ void access_copy_announce(access_copy *copy, uint64_t index, bool is_enabled, bo
         copy->announced_index = index;
 }
 
-bool access_copy_take(access_copy *copy, Rq__Catalog *take_message, bool is_latest) {
-        const Rq__AccessCatalog *catalog = take_message->access;
-        const uint64_t index = take_message->access_index, own = access_copy_index(copy);
-        if (index == own || (index < own && !is_latest) || (catalog == NULL && index != 0) ||
-            (copy->is_damaged && access_copy_is_ahead_of(copy, index))) {
-                rq__catalog__free_unpacked(take_message, NULL);
-                return false;
-        }
-        access_copy_done(copy);
-        copy->message = take_message;
-        copy->catalog = catalog;
+static rq_err update(access_copy *copy, const Rq__Catalog *m) {
+        access_catalog *whole = NULL;
+        if (m->access_delta != NULL)
+                return access_delta_apply(&copy->owner, m->access_delta);
+        const rq_err r = m->access != NULL ? access_catalog_from(m->access, &whole) : RQ_OK;
+        if (r >= 0)
+                (void) access_catalog_release(RQ_TAKE(copy->owner, whole));
+        return r;
+}
+
+static void message_freep(Rq__Catalog **m) { access_message_free(*m); }
+
+rq_err access_copy_take(access_copy *copy, rq_bytes result, bool is_latest) {
+        RQ_CLEANUP(message_freep) Rq__Catalog *m = access_message_unpack(result);
+        if (m == NULL)
+                return RQ_ECORRUPT;
+        const uint64_t index = m->access_index, own = access_copy_index(copy);
+        const bool is_omitted = m->access == NULL && m->access_delta == NULL && index != 0;
+        if (index == own || (index < own && !is_latest) || is_omitted ||
+            (copy->is_damaged && access_copy_is_ahead_of(copy, index)))
+                return RQ_OK;
+        const rq_err r = update(copy, m);
+        copy->takes_delta = r >= 0;
+        if (r < 0)
+                return r;
+        copy->catalog = access_catalog_content(copy->owner);
         copy->generation++;
         if (is_latest || index > copy->announced_index) /* a result may overtake the announcement */
-                access_copy_announce(copy, index, catalog != NULL && catalog->enabled, copy->is_damaged);
-        return true;
+                access_copy_announce(copy, index, copy->catalog != NULL && copy->catalog->enabled, copy->is_damaged);
+        return RQ_OK;
 }
 
 void access_copy_confirm(access_copy *copy, uint64_t started_us) {

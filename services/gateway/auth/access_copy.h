@@ -3,9 +3,7 @@
 #ifndef RQ_GATEWAY_ACCESS_COPY_H
 #define RQ_GATEWAY_ACCESS_COPY_H
 
-#include <access.h> /* of proto/, not of this directory */
-
-#include "catalog.pb-c.h"
+#include "access_catalog.h"
 
 typedef enum copy_state {
         COPY_UNKNOWN, /* the store has not yet said whether access control is enabled */
@@ -15,9 +13,6 @@ typedef enum copy_state {
         COPY_STALE,   /* no leader has confirmed it within -access-staleness */
         COPY_DAMAGED, /* the store serves nothing: its data is being replaced or replayed, or is another cluster's */
 } copy_state;
-
-/* Keeps a catalog for other threads, even after the copy has replaced it. */
-typedef struct access_loan access_loan;
 
 typedef struct access_copy {
         /* NULL: none was read. Replaced at any return to the loop. While access control is off, it is read only on
@@ -35,15 +30,11 @@ typedef struct access_copy {
         uint64_t announced_index;
         char damage[256];        /* with is_damaged: the text of a refusal */
 
-        Rq__Catalog *message;    /* owns catalog */
-        access_loan *loan;       /* NULL: that has never been lent */
+        access_catalog *owner;   /* of `catalog`. A share of it keeps that unchanged, also for other threads */
+        bool takes_delta;        /* otherwise the next read must fetch the whole catalog */
 } access_copy;
 
 void access_copy_done(access_copy *copy);
-
-/* Both on the loop. NULL: out of memory. */
-access_loan *access_copy_lend(access_copy *copy);
-void access_loan_end(access_loan *loan); /* accepts NULL */
 
 static inline uint64_t access_copy_index(const access_copy *copy) {
         return copy->catalog != NULL ? copy->catalog->index : 0;
@@ -74,8 +65,9 @@ static inline bool access_copy_is_ahead_of(const access_copy *copy, uint64_t ind
 void access_copy_announce(access_copy *copy, uint64_t index, bool is_enabled, bool is_damaged);
 
 /* Takes the result of a CatalogQuery. is_latest: nothing was announced since the query was sent, so the result counts
- * even if its index is lower than the copy's, as after a forced recovery. True: the copy has changed. */
-bool access_copy_take(access_copy *copy, Rq__Catalog *take_message, bool is_latest);
+ * even if its index is lower than the copy's, as after a forced recovery. A change raises the generation.
+ * Errors: RQ_EDIVERGED (a delta doesn't fit: read again), RQ_ECORRUPT, RQ_ENOMEM. */
+rq_err access_copy_take(access_copy *copy, rq_bytes result, bool is_latest);
 
 /* A linearizable read that began at this time has found the copy current. */
 void access_copy_confirm(access_copy *copy, uint64_t started_us);

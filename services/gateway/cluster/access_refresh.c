@@ -120,13 +120,17 @@ static void finish(reader *r, const failure_answer *refusal) {
         r->gw->access_refresher->on_checked(r->gw, check, stage, 0);
 }
 
+static void send_read(reader *r);
+
 static void on_read(exchange *ex, unsigned status, rq_bytes result) {
         reader *r = *(reader **) exchange_own(ex);
         gateway *gw = ex->gw;
         struct access_refresher *all = gw->access_refresher;
-        const uint64_t started_us = ex->started_ns / 1000;
-        Rq__Catalog *message =
-                status == 200 && !ex->op->result_cut ? rq__catalog__unpack(NULL, result.size, result.data) : NULL;
+        const uint64_t started_us = ex->started_ns / 1000, generation = gw->access_copy.generation;
+        const rq_err taken = status != 200 || ex->op->result_cut
+                                     ? RQ_EIO
+                                     : access_copy_take(&gw->access_copy, result,
+                                                        r->announcements == all->announcements);
         failure_answer refusal = ex->op->error == ERROR_TIMEOUT ? late : unreadable;
         if (status == 503) {
                 refusal.error = ex->op->error;
@@ -135,27 +139,28 @@ static void on_read(exchange *ex, unsigned status, rq_bytes result) {
                                 (const char *) result.data);
         }
         exchange_free(ex);
-        if (message == NULL) {
+        if (taken == RQ_EDIVERGED) { /* the copy is of another history, as after a forced recovery */
+                send_read(r);
+                return;
+        }
+        if (taken < 0) {
                 finish(r, &refusal);
                 return;
         }
-        const bool has_changed = access_copy_take(&gw->access_copy, message, r->announcements == all->announcements);
         if (r->is_linearizable)
                 access_copy_confirm(&gw->access_copy, started_us);
-        if (has_changed)
+        if (gw->access_copy.generation != generation)
                 apply_change(gw);
         finish(r, NULL);
 }
 
-static void on_start(void *arg) {
-        reader *r = arg;
+static void send_read(reader *r) {
         gateway *gw = r->gw;
         Rq__CatalogQuery query = RQ__CATALOG_QUERY__INIT;
         query.access = query.no_databases = true;
         query.known_index = access_copy_index(&gw->access_copy);
-        r->running = RQ_TAKE(r->next, 0);
+        query.takes_delta = gw->access_copy.takes_delta;
         r->announcements = gw->access_refresher->announcements;
-        exchange_move_all(&r->waiting_next, &r->waiting);
         exchange *ex = exchange_open_internal(gw, READ_PATIENCE_US);
         if (ex == NULL || rq_buf_reserve(&ex->op->more, rq__catalog_query__get_packed_size(&query)) < 0) {
                 if (ex != NULL)
@@ -171,6 +176,13 @@ static void on_start(void *arg) {
         op->level = r->is_linearizable ? READ_LINEARIZABLE : READ_NONE;
         op->way = r->is_linearizable ? WAY_READ : WAY_QUERY;
         backend_start_call(ex, on_read);
+}
+
+static void on_start(void *arg) {
+        reader *r = arg;
+        r->running = RQ_TAKE(r->next, 0);
+        exchange_move_all(&r->waiting_next, &r->waiting);
+        send_read(r);
 }
 
 /* --- links --------------------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "base/keyed_hash.h"
 #include "base/table.h"
+#include "catalog_names.h"
 #include "cluster/catalog_requests.h"
 
 /* Databases that were dropped through other nodes stay in the cache, so it is emptied at this size. */
@@ -62,8 +63,9 @@ static void take_concurrent(database_names *names, const Rq__AccessState *state)
                 return;
         names->has_caught_up = is_current;
         names->default_is_read_only = state->default_is_read_only;
-        names->concurrent_count = 0;
-        for (size_t i = 0; i < state->n_concurrent && i <= DATABASES_MAX; i++)
+        if (!state->only_new)
+                names->concurrent_count = 0;
+        for (size_t i = 0; i < state->n_concurrent && names->concurrent_count <= DATABASES_MAX; i++)
                 names->concurrent[names->concurrent_count++] = state->concurrent[i];
 }
 
@@ -93,19 +95,22 @@ uint64_t database_drops_stamp(const gateway *gw) { return gw->names->drop_index;
 static void take_present(gateway *gw, const Rq__AccessState *state) {
         RQ_CLEANUP(rq_buf_done) rq_buf dropped = {0};
         database_names *names = gw->names;
-        const bool is_usable = !state->catching_up && !state->damaged && state->n_present <= DATABASES_MAX;
+        const size_t kept = state->only_new ? names->present_count : 0;
+        const bool is_usable = !state->catching_up && !state->damaged && kept + state->n_present <= DATABASES_MAX;
         uint64_t number;
         names->present_index = is_usable ? state->catalog_index : 0;
-        for (size_t i = 0; is_usable && i < names->present_count; i++)
+        for (size_t i = kept; is_usable && i < names->present_count; i++)
                 if (i >= state->n_present || state->present[i] != names->present[i])
                         names->drop_index = state->catalog_index;
         for (size_t i = 0; is_usable && i < state->n_present; i++)
-                names->present[i] = state->present[i];
+                names->present[kept + i] = state->present[i];
         if (is_usable)
-                names->present_count = state->n_present;
+                names->present_count = kept + state->n_present;
+        if (state->only_new)
+                return;
         for (size_t cursor = 0; rq_table_next(&gw->usage.named, &cursor, &number) != NULL;)
                 if (database_is_dropped(gw, number))
-                        (void) rq_buf_append(&dropped, &number, sizeof number); /* else at the next announcement */
+                        (void) rq_buf_append(&dropped, &number, sizeof number); /* else at the next drop */
         for (size_t at = 0; at < dropped.size; at += sizeof number) {
                 memcpy(&number, dropped.data + at, sizeof number);
                 usage_remove_database(&gw->usage, number);
@@ -117,8 +122,9 @@ rq_err database_names_announce(gateway *gw, const Rq__AccessState *state, rq_byt
         database_names *names = gw->names;
         take_concurrent(names, state);
         take_present(gw, state);
-        names->announced.size = 0;
-        return rq_buf_append_bytes(&names->announced, announced);
+        if (!state->only_new)
+                names->announced.size = 0;
+        return catalog_names_merge(&names->announced, announced);
 }
 
 rq_bytes database_names_announced(const database_names *names) { return rq_buf_bytes(&names->announced); }

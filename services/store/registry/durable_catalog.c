@@ -102,6 +102,8 @@ static rq_err prepare(durable_catalog *d, uint64_t index, const database_catalog
                 r = apply_changes(d, index);
         if (r < 0)
                 return r;
+        if (access_catalog_index(d->next.access) == access_catalog_index(current->access)) /* one copy is enough */
+                (void) access_catalog_release(RQ_TAKE(d->next.access, access_catalog_share(current->access)));
         d->next.index = index;
         d->next.term = durable_catalog_term_at(d, index);
         for (size_t i = 0; i < d->next.count; i++) {
@@ -109,7 +111,7 @@ static rq_err prepare(durable_catalog *d, uint64_t index, const database_catalog
                 const catalog_entry *now = catalog_find(current, e->number);
                 if (now != NULL) {
                         e->durable_index = now->durable_index;
-                        e->bytes = now->bytes;
+                        catalog_set_bytes(&d->next, e, now->bytes);
                 }
                 if (e->durable_index < e->number) /* the entry that created it is below the floor */
                         e->durable_index = e->number;

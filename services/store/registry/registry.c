@@ -107,6 +107,12 @@ const catalog_entry *registry_entry(const registry *r, uint64_t number) {
         return number == DEFAULT_DATABASE ? &r->main->entry : catalog_find(r->catalog, number);
 }
 
+void registry_note_size(registry *r, const database *d) {
+        catalog_entry *entry = catalog_find(r->catalog, d->options.number);
+        if (entry != NULL)
+                catalog_set_bytes(r->catalog, entry, applier_used_bytes(d->applier));
+}
+
 rq_err registry_use(registry *r, uint64_t number, database_use *use) {
         const catalog_entry *entry = registry_entry(r, number);
         return entry != NULL ? registry_use_entry(r, entry, use) : RQ_ENOENT;

@@ -77,6 +77,8 @@ typedef struct database_use {
 
 /* NULL: the catalog has no such database; it isn't running. */
 const catalog_entry *registry_entry(const registry *r, uint64_t number);
+/* Updates the size in a running database's entry. */
+void registry_note_size(registry *r, const database *d);
 database *registry_running(const registry *r, uint64_t number); /* valid for this turn of the loop */
 
 /* Works for every database of the catalog, also a dropped one.

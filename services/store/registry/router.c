@@ -20,6 +20,7 @@
 enum {
         HISTORY_FIELD = 25,
         SAVE_BYTES    = 4 * 1024 * 1024, /* of records between two attempts to raise the floor, at most */
+        SAVED_PER_TICK = 2000,           /* databases: a larger catalog is saved less often */
 };
 
 struct router {
@@ -41,6 +42,7 @@ struct router {
 
         uint64_t wanted_floor;
         uint64_t unsaved_bytes;   /* of the records since the last attempt */
+        size_t unsaved_ticks;
         uint32_t keep_count;
         bool save_lacks_space, has_discarded; /* the latter: at the last tick */
         rq_log_limit save_log;
@@ -169,6 +171,9 @@ void router_tick(router *r) {
             !registry_has_orphans(r->registry, router_durable_catalog(r)))
                 durable_catalog_sweep(r->durable);
         discard_if_full(r);
+        if (!wants_floor(r) && ++r->unsaved_ticks <= r->catalog.count / SAVED_PER_TICK)
+                return;
+        r->unsaved_ticks = 0;
         save_from(r, 0);
 }
 
@@ -270,9 +275,10 @@ static rq_err route_change(router *r, const record_header *record, rq_bytes body
         if (e >= 0 && record_clock_set_from_us(record) != 0)
                 log_step(record_clock_set_from_us(record), record->clock_us);
         /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation, a
-         * switch or a jump. */
-        if (r->catalog.count < count || access_catalog_index(r->catalog.access) == header->index ||
-            record_clock_set_from_us(record) != 0 || r->catalog.switches_hash != switches_hash)
+         * switch or a jump. Additions can wait for the next checkpoint. */
+        if (r->catalog.count < count || access_catalog_altered_index(r->catalog.access) == header->index ||
+            record_clock_set_from_us(record) != 0 ||
+            (r->catalog.switches_hash != switches_hash && r->catalog.count == count))
                 r->wanted_floor = header->index;
         if (e >= 0)
                 e = router_result_of_change(&r->results, &r->disk_uuid, header->index, body, &r->catalog, &outcome);

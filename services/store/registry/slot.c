@@ -235,7 +235,7 @@ static void note_position(slot *s) {
         s->durable_index = files_checkpoint_index(s->db.files);
         if (entry != NULL) {
                 entry->durable_index = s->durable_index;
-                entry->bytes = applier_used_bytes(s->db.applier);
+                catalog_set_bytes(s->registry->catalog, entry, applier_used_bytes(s->db.applier));
         }
 }
 

@@ -1,61 +1,65 @@
 #include "state/access_state.h"
 
+#include <stdlib.h>
+
+#include "base/cleanup.h"
 #include "catalog_names.h"
-#include "wire.h"
 
-static size_t list_concurrent(const database_catalog *c, uint64_t numbers[static DATABASES_MAX + 1]) {
+/* With the databases from the position `first` on. */
+static rq_err send_state(ipc_link *link, Rq__AccessState state, const database_catalog *c, size_t first) {
         const uint32_t bit = setting_bit(DB_SETTING_CONCURRENT);
-        size_t count = 0;
-        if ((c->default_switches & bit) != 0)
-                numbers[count++] = DEFAULT_DATABASE;
-        for (size_t i = 0; i < c->count && count <= DATABASES_MAX; i++)
-                if (c->entries[i].state == DATABASE_LIVE && (c->entries[i].switches & bit) != 0)
-                        numbers[count++] = c->entries[i].number;
-        return count;
+        RQ_CLEANUP(rq_freep) uint64_t *concurrent = calloc(c->count - first + 1, sizeof *concurrent);
+        RQ_CLEANUP(rq_freep) uint64_t *present = calloc(c->count - first + 1, sizeof *present);
+        RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
+        if (concurrent == NULL || present == NULL)
+                return RQ_ENOMEM;
+        state.default_is_read_only = catalog_has_switch(c, DEFAULT_DATABASE, DB_SETTING_READ_ONLY);
+        state.catalog_index = c->index;
+        state.only_new = first > 0;
+        state.concurrent = concurrent;
+        state.present = present;
+        if (first == 0 && (c->default_switches & bit) != 0)
+                concurrent[state.n_concurrent++] = DEFAULT_DATABASE;
+        for (size_t i = first; i < c->count; i++) {
+                const catalog_entry *e = &c->entries[i];
+                if (e->state == DATABASE_LIVE && (e->switches & bit) != 0)
+                        concurrent[state.n_concurrent++] = e->number;
+                if (e->state != DATABASE_DROPPED)
+                        present[state.n_present++] = e->number;
+        }
+        if (catalog_names_pack(c, first, &names) < 0 ||
+            rq_buf_reserve(&body, rq__access_state__get_packed_size(&state) + 1) < 0)
+                return RQ_ENOMEM;
+        body.size = rq__access_state__pack(&state, body.data);
+        return ipc_link_send(link, IPC_ACCESS_STATE, 0, rq_buf_bytes(&body), rq_buf_bytes(&names));
 }
 
-static size_t list_present(const database_catalog *c, uint64_t numbers[static DATABASES_MAX]) {
-        size_t count = 0;
-        for (size_t i = 0; i < c->count && count < DATABASES_MAX; i++)
-                if (c->entries[i].state != DATABASE_DROPPED)
-                        numbers[count++] = c->entries[i].number;
-        return count;
-}
-
+/* A gateway may ignore the lists of a store that is catching up or damaged, so it gets whole ones afterwards. */
 void store_tell_access(store *s, ipc_link *new_link) {
         const database_catalog *c = router_catalog(s->router);
         const Rq__AccessState *told = &s->told_access;
         Rq__AccessState state = RQ__ACCESS_STATE__INIT;
-        uint64_t concurrent[DATABASES_MAX + 1], present[DATABASES_MAX];
-        uint8_t body[8 * (1 + WIRE_VARINT_BYTES_MAX) + sizeof s->misfit +
-                     (2 * DATABASES_MAX + 1) * WIRE_VARINT_BYTES_MAX];
         state.index = access_catalog_index(c->access);
         state.enabled = c->access != NULL && access_catalog_content(c->access)->enabled;
         state.damaged = s->misfit[0] != '\0';
         state.damage = s->misfit;
         state.catching_up = s->first_commit_index == 0 || c->index < s->first_commit_index;
-        const bool is_news = state.index != told->index || state.enabled != told->enabled ||
-                             state.damaged != told->damaged || state.catching_up != told->catching_up ||
-                             catalog_names_version(c) != s->told_names.version ||
-                             c->switches_hash != s->told_switches_hash || c->present_hash != s->told_present_hash;
+        const bool extends = state.damaged == told->damaged && state.catching_up == told->catching_up &&
+                             told->index != UINT64_MAX && catalog_extends(c, &s->told_catalog);
+        const size_t known_count = extends ? s->told_catalog.count : 0;
+        const bool is_news =
+                !extends || known_count < c->count || state.index != told->index || state.enabled != told->enabled;
         if (!is_news && new_link == NULL)
                 return;
         s->told_access = state;
-        s->told_switches_hash = c->switches_hash;
-        s->told_present_hash = c->present_hash;
-        state.default_is_read_only = catalog_has_switch(c, DEFAULT_DATABASE, DB_SETTING_READ_ONLY);
-        state.catalog_index = c->index;
-        state.present = present;
-        state.n_present = list_present(c, present);
-        state.concurrent = concurrent;
-        state.n_concurrent = list_concurrent(c, concurrent);
-        const rq_bytes names = catalog_names_update(&s->told_names, c);
-        const rq_bytes packed = rq_bytes_of(body, rq__access_state__pack(&state, body));
+        s->told_catalog = catalog_stamp_of(c);
         for (rq_list *node = s->gateways.all.next; node != &s->gateways.all; node = node->next) {
                 ipc_link *link = RQ_LIST_ENTRY(node, gateway, node)->link;
-                if ((is_news || link == new_link) && ipc_link_role(link) == IPC_GATEWAY &&
-                    ipc_link_protocol_minor(link) >= IPC_MINOR_ACCESS &&
-                    ipc_link_send(link, IPC_ACCESS_STATE, 0, packed, names) < 0)
-                        s->told_access.index = UINT64_MAX; /* the next tick sends it again */
+                const uint16_t minor = ipc_link_protocol_minor(link);
+                const size_t first = link != new_link && minor >= IPC_MINOR_NEW_DATABASES ? known_count : 0;
+                if ((is_news || link == new_link) && ipc_link_role(link) == IPC_GATEWAY && minor >= IPC_MINOR_ACCESS &&
+                    send_state(link, state, c, first) < 0)
+                        s->told_access.index = UINT64_MAX; /* the next tick sends all of it again */
         }
 }

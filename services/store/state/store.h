@@ -2,7 +2,7 @@
 #ifndef RQ_STORE_STORE_H
 #define RQ_STORE_STORE_H
 
-#include "catalog_names.h"
+#include "catalog.h"
 #include "compare/profile.h"
 #include "core/commit_stream.h"
 #include "database/database.h"
@@ -36,10 +36,9 @@ typedef struct store {
         inventory inventory;
         named_history named_history;
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */
-        rq_buf told_full;        /* the body of the last DATABASES_FULL */
+        uint64_t told_full_hash; /* of the catalog at the last DATABASES_FULL */
         Rq__AccessState told_access;  /* the last ACCESS_STATE */
-        catalog_names told_names;     /* its payload */
-        uint64_t told_switches_hash, told_present_hash; /* of the catalog that it described */
+        catalog_stamp told_catalog;   /* of the catalog that it described */
         uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
         reads *reads;
         horizon *horizon;

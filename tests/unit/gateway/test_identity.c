@@ -18,7 +18,7 @@ typedef struct bench {
 } bench;
 
 /* Alice has one token, and these privileges on the table t of SHOP. Without any, the token is gone, too. */
-static Rq__Catalog *catalog_at(bench *b, uint64_t index, unsigned privileges) {
+static rq_bytes catalog_at(bench *b, uint64_t index, unsigned privileges) {
         char alice[] = "alice", app[] = "app", table[] = "t", *names[] = { app };
         Rq__AccessGrant grant = RQ__ACCESS_GRANT__INIT, *grants[] = { &grant };
         Rq__AccessRole role = RQ__ACCESS_ROLE__INIT, *roles[] = { &role };
@@ -26,7 +26,7 @@ static Rq__Catalog *catalog_at(bench *b, uint64_t index, unsigned privileges) {
         Rq__AccessToken token = RQ__ACCESS_TOKEN__INIT, *tokens[] = { &token };
         Rq__AccessCatalog content = RQ__ACCESS_CATALOG__INIT;
         Rq__Catalog message = RQ__CATALOG__INIT;
-        uint8_t packed[512];
+        static uint8_t packed[512];
         grant.database = SHOP;
         grant.table = table;
         grant.privileges = privileges;
@@ -47,11 +47,12 @@ static Rq__Catalog *catalog_at(bench *b, uint64_t index, unsigned privileges) {
         content.n_roles = content.n_users = 1;
         content.n_tokens = privileges != 0;
         message.access = &content;
-        return rq__catalog__unpack(NULL, rq__catalog__pack(&message, packed), packed);
+        return rq_bytes_of(packed, rq__catalog__pack(&message, packed));
 }
 
 static void change(bench *b, uint64_t index, unsigned privileges) {
-        assert_true(access_copy_take(&b->copy, catalog_at(b, index, privileges), true));
+        assert_int_equal(access_copy_take(&b->copy, catalog_at(b, index, privileges), true), RQ_OK);
+        assert_int_equal(access_copy_index(&b->copy), index);
 }
 
 static identity *log_in(bench *b, uint64_t shown) {
@@ -103,7 +104,8 @@ static void test_the_copy_fails_closed(void **state) {
 static void test_a_late_result_does_not_revive_a_token(void **state) {
         bench *b = *state;
         change(b, 6, 0);
-        assert_false(access_copy_take(&b->copy, catalog_at(b, 5, PRIVILEGE_SELECT), false));
+        assert_int_equal(access_copy_take(&b->copy, catalog_at(b, 5, PRIVILEGE_SELECT), false), RQ_OK);
+        assert_int_equal(b->copy.generation, 1);
         assert_int_equal(b->copy.catalog->n_tokens, 0);
         change(b, 5, PRIVILEGE_SELECT); /* as after a forced recovery */
         assert_int_equal(b->copy.announced_index, 5);

@@ -57,6 +57,10 @@ static error_code apply_bytes(rq_bytes body) {
         assert_int_equal(catalog_apply(&c, &header, body, &outcome), RQ_OK);
         assert_true((outcome.error == ERROR_NONE) == (outcome.text[0] == '\0'));
         assert_true(outcome.error == ERROR_NONE || access_catalog_hash(c.access) == hash);
+        database_catalog summarized = c;
+        catalog_summarize(&summarized);
+        assert_true(summarized.due_us == c.due_us && summarized.present_hash == c.present_hash &&
+                    summarized.present_count == c.present_count);
         reset_next();
         return outcome.error;
 }

@@ -6,6 +6,7 @@
 #include <cmocka.h>
 
 #include "access_changes.h"
+#include "access_delta.h"
 #include "base/cleanup.h"
 #include "seed.h"
 
@@ -162,12 +163,77 @@ static void reopen(database_catalog *c) {
 static error_code apply(database_catalog replicas[static 2], const access_step *steps, size_t count) {
         RQ_CLEANUP(rq_buf_done) rq_buf body = access_body(NULL, NULL, steps, count);
         catalog_outcome outcomes[2];
+        /* The first replica is changed in place, and the second is shared. */
+        access_catalog *shared = access_catalog_share(replicas[1].access);
+        const uint64_t hash = shared != NULL ? access_catalog_hash_0_5(shared) : 0;
         for (int i = 0; i < 2; i++) {
-                const record_header header = { .index = ++replicas[i].index, .clock_us = 1 };
+                const uint64_t index = ++replicas[i].index;
+                const record_header header = { .index = index, .clock_us = 1,
+                                               .feature_level = index % 2 == 0 ? ACCESS_LEVEL : CATALOG_RULES_0_6 };
                 assert_int_equal(catalog_apply(&replicas[i], &header, rq_buf_bytes(&body), &outcomes[i]), RQ_OK);
         }
         assert_int_equal(outcomes[0].hash, outcomes[1].hash);
+        assert_true(shared == NULL || access_catalog_hash_0_5(shared) == hash);
+        (void) access_catalog_release(shared);
         return outcomes[0].error;
+}
+
+/* Updates a gateway's copy, by a query that was sent when it had known_index. Returns whether it got a delta. */
+static bool refresh(access_catalog **copy, uint64_t known_index, const database_catalog *c) {
+        RQ_CLEANUP(rq_buf_done) rq_buf result = {0};
+        Rq__CatalogQuery query = RQ__CATALOG_QUERY__INIT;
+        query.access = query.takes_delta = true;
+        query.known_index = known_index;
+        assert_int_equal(catalog_pack_query(c, &query, &result), RQ_OK);
+        Rq__Catalog *m = access_message_unpack(rq_buf_bytes(&result));
+        const bool is_delta = m->access_delta != NULL;
+        if (is_delta) {
+                m->access_delta->hash++;
+                assert_int_equal(access_delta_apply(copy, m->access_delta), RQ_EDIVERGED);
+                m->access_delta->hash--;
+                assert_int_equal(access_delta_apply(copy, m->access_delta), RQ_OK);
+        } else if (m->access != NULL) {
+                (void) access_catalog_release(*copy);
+                assert_int_equal(access_catalog_from(m->access, copy), RQ_OK);
+        }
+        access_message_free(m);
+        assert_int_equal(access_catalog_hash_0_5(*copy), access_catalog_hash_0_5(c->access));
+        return is_delta;
+}
+
+static void test_a_copy_follows_by_deltas(void **state) {
+        rq_rng rng = rq_rng_seeded(test_seed());
+        database_catalog replicas[2] = {0};
+        access_catalog *copy = NULL;
+        uint64_t known_index = 0;
+        size_t counts[2] = {0};
+        model m = {0};
+        (void) state;
+        assert_int_equal(apply(replicas, STEPS(STEP(ENABLE, NULL))), ERROR_NONE);
+        for (size_t done = 0; done < (size_t) 3 * ACCESS_DELTA_ITEMS;) {
+                access_step steps[2];
+                const size_t count = 1 + rq_rng_below(&rng, 2);
+                const model old = m;
+                (void) random_change(&rng, &m, steps, count);
+                if (apply(replicas, steps, count) != ERROR_NONE) {
+                        m = old;
+                        continue;
+                }
+                done += count;
+                if (rq_rng_below(&rng, 20) == 0)
+                        reopen(&replicas[1]);
+                if (rq_rng_below(&rng, 3) > 0)
+                        continue;
+                counts[refresh(&copy, known_index, &replicas[rq_rng_below(&rng, 2)])]++;
+                compare(&m, access_catalog_content(copy));
+                if (rq_rng_below(&rng, 2) == 0)
+                        known_index = access_catalog_index(copy);
+        }
+        assert_true(counts[false] > 0 && counts[true] > counts[false]);
+        assert_false(refresh(&copy, 1, &replicas[0]));
+        (void) access_catalog_release(copy);
+        catalog_done(&replicas[0]);
+        catalog_done(&replicas[1]);
 }
 
 static void test_rights_are_stale_exactly_when_their_subject_has_lost_one(void **state) {
@@ -208,6 +274,7 @@ static void test_rights_are_stale_exactly_when_their_subject_has_lost_one(void *
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_rights_are_stale_exactly_when_their_subject_has_lost_one),
+                cmocka_unit_test(test_a_copy_follows_by_deltas),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

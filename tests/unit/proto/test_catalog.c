@@ -140,13 +140,21 @@ static void test_limits(void **state) {
         c.index = UINT64_C(1) << 56;
         for (int i = 0; i < entries_max; i++) {
                 (void) snprintf(name, sizeof name, "%05u%058d", (unsigned) i % 100000, 0);
-                expect(NONE, CREATE, name, .key = 1);
-                if (i < entries_max - live_max)
+                if (i > 0 && i < entries_max - live_max) { /* faster than a drop, which visits all entries */
+                        catalog_entry dropped = c.entries[0];
+                        dropped.number = ++c.index;
+                        memcpy(dropped.name, name, sizeof name);
+                        assert_int_equal(catalog_reserve(&c, 1), RQ_OK);
+                        catalog_append(&c, &dropped);
+                        continue;
+                }
+                expect(NONE, CREATE, name, .key = i == 0);
+                if (i == 0)
                         expect(NONE, DROP, name, .key = 2);
         }
         for (size_t i = 0; i < c.count; i++)
                 c.entries[i].source = c.entries[i].size_limit = c.entries[i].durable_index = c.entries[i].bytes =
-                        UINT64_MAX;
+                        c.entries[i].create_key = UINT64_MAX;
         assert_true(catalog_encode(&c, &file) == RQ_OK && file.size <= CATALOG_BYTES_MAX - ACCESS_BYTES_MAX);
         expect(TOO_MANY_DATABASES, UNDROP, c.entries[0].name);
         expect(NONE, DROP, name);
@@ -154,6 +162,11 @@ static void test_limits(void **state) {
         expect(NONE, PURGE, "");
         expect(NONE, CREATE, "more");
         expect(TOO_MANY_DATABASES, FORK, "again", .source = "more");
+}
+
+static void test_limits_of_0_6(void **state) {
+        level = CATALOG_RULES_0_6;
+        test_limits(state);
 }
 
 static void test_golden_samples(void **state) {
@@ -435,6 +448,7 @@ int main(void) {
                 cmocka_unit_test(test_a_repeated_change_does_nothing),
                 cmocka_unit_test(test_dropped_and_staged_databases_expire),
                 cmocka_unit_test(test_limits),
+                with_rules_0_5(test_limits_of_0_6),
                 cmocka_unit_test(test_golden_samples),
                 cmocka_unit_test(test_old_entries_keep_their_outcome),
                 with_rules_0_5(test_receipts_outlive_a_purge),

@@ -12,7 +12,8 @@ enum { STEPS = 100 };
 
 static void test_the_set_follows_creations_and_purges(void **state) {
         static catalog_entry entries[STEPS];
-        static catalog_names names;
+        rq_buf names = {0}, added = {0};
+        catalog_stamp told = {0};
         database_catalog c = { .entries = entries };
         (void) state;
         for (unsigned step = 1; step <= STEPS; step++) {
@@ -22,11 +23,21 @@ static void test_the_set_follows_creations_and_purges(void **state) {
                         memmove(entries, entries + 1, --c.count * sizeof entries[0]);
                 if (step % 5 == 0) /* several changes arrive together */
                         continue;
-                const rq_bytes set = catalog_names_update(&names, &c);
+                catalog_summarize(&c);
+                const size_t first = catalog_extends(&c, &told) ? told.count : 0;
+                assert_true(first > 0 || step % 7 <= 1);
+                names.size = first * CATALOG_NAME_HASH_BYTES;
+                added.size = 0;
+                assert_int_equal(catalog_names_pack(&c, first, &added), RQ_OK);
+                assert_int_equal(catalog_names_merge(&names, rq_buf_bytes(&added)), RQ_OK);
+                told = catalog_stamp_of(&c);
+                const rq_bytes set = rq_buf_bytes(&names);
                 assert_int_equal(set.size, c.count * CATALOG_NAME_HASH_BYTES);
                 for (size_t i = 0; i < c.count; i++)
                         assert_true(catalog_names_have(set, rq_bytes_text(entries[i].name)));
         }
+        rq_buf_done(&names);
+        rq_buf_done(&added);
 }
 
 int main(void) {
