@@ -12,6 +12,7 @@ import { clusterPage } from "./cluster/page.js";
 import { showAlarms } from "./cluster/alarms.js";
 import { activityPage } from "./activity/page.js";
 import { transferPage } from "./transfer/page.js";
+import { databasesPage } from "./databases/page.js";
 import { accessPage } from "./access/page.js";
 
 /**
@@ -21,7 +22,7 @@ import { accessPage } from "./access/page.js";
  */
 
 /** @type {PageKind[]} */
-const KINDS = [dataPage, sqlPage, schemaPage, clusterPage, activityPage, transferPage, accessPage];
+const KINDS = [dataPage, sqlPage, schemaPage, clusterPage, activityPage, transferPage, databasesPage, accessPage];
 const STATE_MS = 3000;
 
 /** @type {Map<string, Page>} */

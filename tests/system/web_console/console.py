@@ -20,6 +20,7 @@ from cases import HERE, arguments, main
 from web_console.console_access import access_management, activity_through_rq_proxy, database_owner, new_owner, restricted_users, single_privileges
 from web_console.console_databases import named_databases
 from web_console.console_edits import exact_values, failed_commits, lost_answers, tables_made_for_a_load, the_right_cell
+from web_console.console_management import an_owners_database, database_management, many_databases
 from web_console.console_origins import origins_over_plain_http
 from web_console.console_page import MARKUP, BrowserCase, Console, console_of
 from web_console.console_past import changed_rows_of_a_whole_table, the_past_of_a_table, undo_of_a_request
@@ -500,9 +501,12 @@ def lacks(test):
 
 
 if __name__ == "__main__":
-    args = arguments(__doc__).parse_args()
+    parser = arguments(__doc__)
+    parser.add_argument("--databases", type=int, default=120, help="in many_databases")
+    parser.add_argument("--pictures", help="a directory for screenshots of the Databases page")
+    args = parser.parse_args()
     sys.exit(main([sql, hints, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
                    the_past_of_a_table, changed_rows_of_a_whole_table, undo_of_a_request, tables_made_for_a_load, lost_answers, exact_values, the_right_cell,
                    named_databases, unenforced_foreign_keys, files_are_read_alike, data_in_and_out, activity, cluster, with_a_witness, without_a_mouse, who_may_only_read,
                    access_management, restricted_users, database_owner, *([new_owner] if guide_form.is_on() else []), single_privileges, activity_through_rq_proxy,
-                   turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, args, lacks))
+                   database_management, an_owners_database, many_databases, turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, args, lacks))

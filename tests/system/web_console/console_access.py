@@ -134,7 +134,7 @@ def restricted_users(c):
     b, rows = console.browser, Rows(console)
     b.one(".names a", "Orders")
     c.check("clerk" in b.text(".user") and b.js("location.search") == "?database=shop", "the first granted database opens")
-    c.check(shown(b, "nav a") == ["Data", "SQL", "Schema"], f"pages: {shown(b, 'nav a')}")
+    c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Databases"], f"pages: {shown(b, 'nav a')}")
     c.check([o.text for o in Select(b.one("select.database")).options] == ["shop", "wiki"], "databases")
     c.check(shown(b, ".names a") == ["drafts", "notes", "Orders", "prices"] and not b.all(".new-table"), f"tables: {shown(b, '.names a')}")
     for table, wanted in (("prices", []), ("drafts", ["Add row", "Duplicate row", "Delete row"]), ("notes", ["Add row", "Duplicate row"]), ("Orders", [])):
@@ -200,7 +200,7 @@ def database_owner(c):
     b, url = c.browser(), f"http://{login('shop', token)}{admin.node.address()}"
     console = Console(b, url)
     b.one(".empty button", "New table")
-    c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup"], f"pages: {shown(b, 'nav a')}")
+    c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup", "Databases"], f"pages: {shown(b, 'nav a')}")
     console.page("SQL")
     console.run("CREATE TABLE orders(id INTEGER PRIMARY KEY, item TEXT);")
     shop = admin.within("shop")
@@ -264,7 +264,7 @@ def new_owner(c):
         b.open("about:blank")
         b.open(f"http://{login(guide_form.OWNER, guide_form.token(node))}{address}/")
         b.one(".empty button", "New table")
-        c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup"], f"pages at {address}: {shown(b, 'nav a')}")
+        c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup", "Databases"], f"pages at {address}: {shown(b, 'nav a')}")
         c.check([o.text for o in Select(b.one("select.database")).options] == [named_form.NAME], f"databases at {address}")
         for page in shown(b, "nav a"):
             b.press("nav a", page)
@@ -272,4 +272,5 @@ def new_owner(c):
             b.driver.execute_async_script("fetch(`${location.origin}/console/rights`).then(() => requestIdleCallback(arguments[0]))")
             faults = shown(b, "main .error, .notice") + [text for text in b.complaints() if "favicon" not in text]
             c.check(not faults and "payroll" not in b.driver.page_source, f"{page} at {address}: {faults}")
+        b.press("nav a", "Load & backup")
         c.check("--all" not in b.one(".transfer", "Saves only").text, "an administrator's command is suggested")

@@ -1,4 +1,4 @@
-// The dialog and the fields that the forms of the Access page share.
+// The dialog and the fields that the forms of the pages Access and Databases share.
 import { h } from "../base/dom.js";
 import { newKey } from "../base/api.js";
 import { show } from "../base/dialog.js";

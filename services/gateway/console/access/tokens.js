@@ -1,5 +1,6 @@
 // The list of tokens, the forms that create and revoke one, and the box that shows a new token's secret.
-import { announce, h } from "../base/dom.js";
+import { h } from "../base/dom.js";
+import { copyField } from "../base/copy_field.js";
 import { visible } from "../base/format.js";
 import { labelled, text } from "../schema/forms.js";
 import { changeForm, rowButton } from "./form.js";
@@ -10,13 +11,16 @@ import { changeForm, rowButton } from "./form.js";
 
 const LIFETIMES = [["1h", "in 1 hour"], ["1d", "in 1 day"], ["7d", "in 7 days"], ["30d", "in 30 days"], ["90d", "in 90 days"], ["365d", "in 1 year"], ["never", "never"]];
 
+/** @param {string} proposed @returns {HTMLSelectElement} */
+export const lifetimeField = (proposed) => h("select", { name: "expires" }, LIFETIMES.map(([value, label]) => h("option", { value, selected: value === proposed }, label)));
+
 /** @param {string} time */
 const localTime = (time) => new Date(time).toLocaleString();
 
 /** @param {Submit} submit @param {Access} access @param {string} [owner] */
 export function newToken(submit, access, owner = "") {
   const user = h("select", { name: "user", required: true }, h("option", { value: "" }, "Choose a user"), access.users.map(({ name }) => h("option", { value: name, selected: name === owner }, name)));
-  const expires = h("select", { name: "expires" }, LIFETIMES.map(([value, label]) => h("option", { value, selected: value === "30d" }, label)));
+  const expires = lifetimeField("30d");
   const comment = text("", "what the token is for");
   const fields = [labelled("User", user), labelled("Expires", expires), labelled("Comment", comment), h("p.quiet", {}, "A token has all the rights of its user.")];
   changeForm(submit, { title: "New token", action: "Create", fields }, () => ({
@@ -32,16 +36,8 @@ function revokeToken(submit, { id, user }) {
 
 /** Shows a secret until it is dismissed. The secret is kept nowhere else. @param {string} description @param {string} secret @returns {HTMLElement} */
 export function secretBox(description, secret) {
-  const field = h("input", { value: secret, readonly: true, "aria-label": "New token", autocomplete: "off", onfocus: () => field.select() });
-  const copy = h("button.primary", { onclick: async () => {
-    field.select();
-    // The clipboard API needs HTTPS or localhost.
-    const isCopied = await navigator.clipboard?.writeText(secret).then(() => true, () => false);
-    copy.textContent = isCopied ? "Copied" : "Press Ctrl-C";
-    announce(copy.textContent);
-  } }, "Copy");
   const box = h("div.message.secret", {}, h("strong", {}, `${description} Copy it now: it can't be shown again.`),
-    h("div.toolbar", {}, field, copy, h("button", { onclick: () => box.remove() }, "Done")),
+    h("div.toolbar", {}, copyField("New token", secret, "button.primary"), h("button", { onclick: () => box.remove() }, "Done")),
     h("small", {}, "Use it as a Bearer token, as libSQL's authToken, or as the user's password."));
   return box;
 }

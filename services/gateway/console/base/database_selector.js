@@ -6,23 +6,31 @@ import { grantedDatabases, may, session } from "./session.js";
 
 const BEFORE_LOGIN = "rq.login.database";
 
-/** It offers only databases that the user has a grant on, and stays hidden if that leaves just the default one. */
+const current = databaseName || "default";
+let offered = "";
+
+const select = h("select.database", { "aria-label": "Database", onchange: () => {
+  const chosen = select.value, [page] = window.location.hash.split("/"); // the rest names a table of this database
+  select.value = current; // the user may decline to leave staged edits
+  window.location.assign(`${window.location.pathname}${searchFor(chosen)}${page}`);
+} });
+
+/** Offers those that the user has a grant on. The selector is hidden if that leaves just the default one. @param {string[]} listed */
+export function offerDatabases(listed) {
+  const usable = session.database ? [] : grantedDatabases() ?? ["default", ...listed];
+  const names = [...new Set([...usable.filter((name) => name === "default"), ...[...usable, current].sort()])];
+  if (names.join() === offered) return; // thousands of options are slow to draw
+  offered = names.join();
+  fill(select, names.map((name) => h("option", { value: name }, name)));
+  select.value = current;
+  select.hidden = offered === "default";
+}
+
 export function databaseSelector() {
-  const current = databaseName || "default", granted = grantedDatabases();
-  const select = h("select.database", { "aria-label": "Database", onchange: () => {
-    const chosen = select.value, [page] = window.location.hash.split("/"); // the rest names a table of this database
-    select.value = current; // the user may decline to leave staged edits
-    window.location.assign(`${window.location.pathname}${searchFor(chosen)}${page}`);
-  } });
-  const offer = (/** @type {string[]} */ listed) => {
-    const names = new Set([...(granted && !granted.includes("default") ? [] : ["default"]), ...[...listed, current].sort()]);
-    fill(select, [...names].map((name) => h("option", { value: name }, name)));
-    select.value = current;
-    select.hidden = names.size === 1 && current === "default";
-  };
-  offer(granted ?? []);
-  if (session.database) fill(select, h("option", { value: current }, current));
-  else if (granted === null && may("query")) json("/databases?level=none").then(({ databases }) => offer(databases.map((/** @type {any} */ d) => d.name)), () => {});
+  offerDatabases([]);
+  if (!session.database && grantedDatabases() === null && may("query")) {
+    json("/databases?level=none").then(({ databases }) => offerDatabases(databases.map((/** @type {any} */ d) => d.name)), () => {});
+  }
   return select;
 }
 
@@ -38,7 +46,7 @@ export function leaveBaseUrl() {
  * Returns whether the page is being replaced.
  */
 export function openGrantedDatabase() {
-  const granted = grantedDatabases(), current = databaseName || "default";
+  const granted = grantedDatabases();
   const wanted = session.database ?? (current === "default" && granted?.length && !granted.includes(current) ? granted[0] : current);
   if (wanted === current) return false;
   window.location.replace(`${window.location.pathname}${searchFor(wanted)}${window.location.hash}`);

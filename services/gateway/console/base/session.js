@@ -59,6 +59,12 @@ export function mayOn(table, privilege) {
   return grantsHere().some((grant) => gives(grant, privilege) && (grant.table === undefined || (table !== null && sameName(grant.table, table.name))));
 }
 
+/** Whether the user has a privilege on all of a database. @param {string} database @param {"select" | "past" | "load"} privilege */
+export function mayIn(database, privilege) {
+  if (grants === null) return may(privilege === "select" ? "query" : privilege);
+  return grants.some((grant) => grant.database === database && grant.table === undefined && gives(grant, privilege));
+}
+
 /** Whether the user has any privilege on a table of the chosen database. @param {string} name */
 export function mayUse(name) {
   return ["select", ...WRITES].some((privilege) => mayOn({ name }, privilege));

@@ -2,7 +2,7 @@
 import { h } from "../base/dom.js";
 
 const STEPS = 1000, NOW = "-0s", CLOCK_SKEW_MS = 60_000;
-const FORMATS = "16:05, 2026-12-20 16:05:30, -10m, a request number, or now";
+export const TIME_FORMATS = "16:05, 2026-12-20 16:05:30, -10m, a request number, or now";
 const LOCAL = /^(?:(\d{4})-(\d\d)-(\d\d))?(?:(?:^|[ T])(\d\d?):(\d\d)(?::(\d\d)(?:\.(\d{1,3}))?)?)?$/;
 
 /** A local time in a form that the field accepts. @param {Date} date */
@@ -38,7 +38,7 @@ export class TimeField {
     this.label = label;
     this.isTyped = false;
     this.oldest = this.newest = 0;
-    this.text = h("input", { "aria-label": label, title: FORMATS, placeholder: "now", spellcheck: "false", autocomplete: "off", onchange: () => {
+    this.text = h("input", { "aria-label": label, title: TIME_FORMATS, placeholder: "now", spellcheck: "false", autocomplete: "off", onchange: () => {
       this.isTyped = true;
       onchange();
     } });
@@ -79,7 +79,7 @@ export class TimeField {
     const isFuture = asOf !== undefined && asOf.includes("T") && Date.parse(asOf) > Math.max(Date.now(), this.newest) + CLOCK_SKEW_MS;
     this.text.ariaInvalid = asOf === undefined || isFuture ? "true" : null;
     if (isFuture) throw new Error(`${this.label} is in the future: ${localText(new Date(asOf))}. Enter an earlier time, or include the date.`);
-    if (asOf === undefined) throw new Error(`${this.label} is not a valid time. Enter ${FORMATS}.`);
+    if (asOf === undefined) throw new Error(`${this.label} is not a valid time. Enter ${TIME_FORMATS}.`);
     return asOf;
   }
 
