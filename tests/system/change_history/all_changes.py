@@ -263,6 +263,39 @@ def a_node_that_got_a_snapshot(c):
     same(c, brief(c.webhook.changes())[-2:], [("a", 1), ("a", 2)], "the webhook")
 
 
+def large_rows_and_server_sent_events(c):
+    admin = started(c)
+    create(admin, "a", "b")
+    start, expected = now(admin), [("a", 2), ("b", 20000000), ("a", 9000000), ("b", 4), ("a", 6)]
+    for name, size in expected:
+        admin.within(name).sql(f"INSERT INTO t(x) VALUES(hex(zeroblob({size // 2})))")
+    close_all(admin)
+    same(c, [(name, len(x)) for name, x in brief(read(admin, start))], expected, "sizes")
+
+    def events(headers):
+        text = admin.request("GET", "/changes?once&row_ids_only&fmt=sse&" + start, headers=headers).body.decode()
+        return [dict(line.split(": ", 1) for line in block.splitlines()) for block in text.split("\n\n") if '"op"' in block]
+    first = events({})
+    c.need(len(first) == len(expected), f"events: {first}")
+    for i, event in enumerate(first):
+        same(c, events({"Last-Event-ID": event["id"]}), first[i + 1:], "resumed")
+
+
+def a_database_that_cannot_continue(c):
+    admin = started(c)
+    number = admin.json("PUT", "/databases/broken")["id"]
+    create(admin, "fine")
+    close_all(admin)
+    shutil.rmtree(os.path.join(admin.node.data_dir, "store", "databases", str(number)))
+    start = now(admin)
+    admin.within("broken").request("POST", "/db/execute?timeout=1s", [TABLE])
+    insert(admin, "fine", 1)
+    c.check("database broken" in read(admin, start)[-1].get("error", ""), "the stream names it")
+    same(c, brief(read(admin, start + "&databases=f*")), [("fine", 1)], "a stream without it")
+    purge(admin, "broken")
+    same(c, brief(read(admin, start)), [("broken", "purged"), ("fine", 1), ("broken", "DROP")], "after its purge")
+
+
 def webhook_reports_gaps(c):
     admin = Caller(c.sending(*c.flags(databases="shop-*", table_filter="^t$")))
     create(admin, "shop-a", "shop-b", "other")
@@ -278,7 +311,7 @@ def webhook_reports_gaps(c):
 
 
 TESTS = [life_of_databases, gaps_stop_no_other_database, more_drops_than_the_catalog_keeps, access_and_limits, random_writes_and_a_failover,
-         closed_databases_stay_closed, a_node_that_got_a_snapshot, webhook_reports_gaps]
+         closed_databases_stay_closed, a_node_that_got_a_snapshot, large_rows_and_server_sent_events, a_database_that_cannot_continue, webhook_reports_gaps]
 
 
 def main():
