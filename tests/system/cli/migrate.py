@@ -217,6 +217,9 @@ def history_and_failures(c):
     o.migrate(1, "lacks", files, "*", owner="reader")
     c.check("Tried 0 of 1 databases" in o.shown_on_terminal("rqctl", "migrate", o.directory(files), "--databases", "other", "--dry-run"), "the progress")
     c.check(o.admin.within("other").json("GET", "/db/branches")["branches"] == [], "no branch is left")
+    o.admin.within("other").json("PUT", "/db/read-only")
+    o.migrate(1, "database other: 1.sql: the database is read-only", files, "other")
+    o.migrate(0, "would apply 3 ", files, "other", "--dry-run")
     o.admin.within("other").json("DELETE", "/db/history")
     o.migrate(1, "--dry-run needs a branch", files, "other", "--dry-run")
 

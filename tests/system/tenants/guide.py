@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""Runs the examples of docs/guide/database-per-customer.md. With --alembic, also that one, which needs pip."""
+
+import os
+import re
+import sys
+import textwrap
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import cases
+from access import harness
+from client_libraries import languages
+from operating.guide import Reader, blocks
+from tenants.exhaust import new_proxy
+
+PAGE = blocks("docs/guide/database-per-customer.md")
+
+
+def run_alembic(reader, block):
+    languages.pip(str(reader.directory), "sqlalchemy-libsql", "SQLAlchemy", "alembic")
+    reader.env["PATH"] += os.pathsep + str(reader.directory / "venv/bin")
+    reader.run("alembic init orm; alembic revision --rev-id first; sed -i 's/^    pass/    op.create_table(\"notes\", sa.Column(\"v\", sa.Text))/' orm/versions/*.py")
+    env = reader.directory / "orm/env.py"
+    env.write_text(re.sub(r"(?s)    connectable = engine_from_config.*?\n    \)\n", textwrap.indent(dict(PAGE)["python"], "    "), env.read_text()))
+    reader.run(block)
+    found = reader.run("rqsql --databases 'shop-*' -csv -noheader 'SELECT version_num FROM alembic_version LEFT JOIN notes'")
+    reader.c.check(found.split() == ["shop-ann,first", "shop-bob,first"], "Alembic has migrated both: " + found)
+
+
+def the_page(c):
+    admin = harness.started(c)
+    proxy = new_proxy(c, admin, None)
+    reader = Reader(c, admin.node)
+    reader.addresses["localhost:4000"] = proxy.address()
+    reader.env.update(RQLITE_HOST=f"http://{harness.ADMIN}@{proxy.address()}", RQSQL_PASSWORD=harness.ADMIN_PASSWORD)
+    shop = admin.within("shop-ann")
+    for block in (text for language, text in PAGE if language == "sh"):
+        if "alembic" in block:
+            if c.args.alembic:
+                run_alembic(reader, block)
+        elif "/changes" in block:
+            output = reader.run(block.replace("-u admin", '-u "admin:$RQSQL_PASSWORD"').replace("?", "?once&from=0&"))
+            c.check(re.search('"database":"shop-ann".*"item":"pen"', output), "the stream: " + output)
+        elif "--as-of" in block:
+            index = shop.sql("DELETE FROM orders", params="raft_index")["raft_index"]
+            reader.run(block.replace("-1h", str(index - 1)))
+            c.check(shop.rows("SELECT item FROM orders") == [("pen",)], "the restore")
+        elif "\n# " in block:
+            reader.run_block(block)
+        else:
+            reader.run(block)
+    c.check("shop-bob" not in reader.run("rqctl database list; rqctl user list"), "the customer is gone")
+
+
+if __name__ == "__main__":
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--alembic", action="store_true")
+    sys.exit(cases.main([the_page], cases.Case, parser.parse_args()))
