@@ -116,6 +116,16 @@ static rq_err add_creation(merge_round *round, const catalog_entry *e) {
         return rq_buf_append(&round->events, &event, sizeof event);
 }
 
+/* The default database's history begins after the cluster's first write. That is no gap if the write created another
+ * database, or if the stream begins with the oldest change. */
+static uint64_t start_of_default(const merged_readers *all, database *d) {
+        change_log *log = d != NULL ? database_changes(d) : NULL;
+        const uint64_t oldest = log != NULL ? change_log_span_get(log).oldest : 0, from = all->round.position.index;
+        if (from >= oldest || change_log_complete_after(log) != CHANGE_LOG_NO_PAST)
+                return 0;
+        return from <= 1 || catalog_find(router_catalog(all->store->router), oldest - 1) != NULL ? oldest - 1 : 0;
+}
+
 /* A staged database begins with its PUBLISH. */
 static rq_err add_database(merged_readers *all, const catalog_entry *e, const char *name, const rq_table *published) {
         merge_round *round = &all->round;
@@ -133,8 +143,11 @@ static rq_err add_database(merged_readers *all, const catalog_entry *e, const ch
         const rq_err r = is_new ? add_creation(round, e) : RQ_OK;
         if (r < 0 || at.last_index < from_index)
                 return r;
+        const uint64_t start_index = e->number == DEFAULT_DATABASE ? start_of_default(all, at.db)
+                                     : publish != NULL             ? publish->index
+                                                                   : e->number;
         return add_source(round, (merge_source) {
-                .number = e->number, .first_index = (publish != NULL ? publish->index : e->number) + 1,
+                .number = e->number, .first_index = start_index + 1,
                 .last_index = at.last_index, .log = at.db != NULL ? change_log_hold(database_changes(at.db)) : NULL,
                 .changed_index = at.db != NULL ? store_state_changed_index(&at.db->state) : 0,
         }, name);

@@ -29,7 +29,6 @@ typedef struct track {
 
 typedef struct merger {
         merge_round *round;
-        bool from_oldest;
         track **heap;
         size_t count;
         rq_buf piece;
@@ -148,11 +147,8 @@ static rq_err read_log(merger *m, track *t, change_log *log, uint64_t changed_in
                 if (span.oldest == 0)
                         return RQ_ENOENT;
                 if (t->next.index < span.oldest) {
-                        const bool is_start = m->from_oldest && t->source->number == DEFAULT_DATABASE &&
-                                              change_log_complete_after(log) == CHANGE_LOG_NO_PAST;
                         const bool is_known = span.oldest - 1 <= t->source->last_index;
-                        return skip_lost(m->round, t, span.oldest - 1,
-                                         is_start ? 0 : is_known ? changed_index : UINT64_MAX);
+                        return skip_lost(m->round, t, span.oldest - 1, is_known ? changed_index : UINT64_MAX);
                 }
                 const rq_err r = read_frames(m, t, log, limit_index);
                 if (r != RQ_ENOENT || change_log_span_get(log).oldest == span.oldest) /* else it was just trimmed */
@@ -310,8 +306,7 @@ static rq_err merge_with_events(merger *m) {
 rq_err change_merge_run(change_merge *merge, merge_round *round) {
         const merge_source *sources = (const void *) round->sources.data;
         const size_t count = round->sources.size / sizeof *sources;
-        merger m = { .round = round, .from_oldest = round->position.index <= 1,
-                     .heap = calloc(count + 1, sizeof(track *)) };
+        merger m = { .round = round, .heap = calloc(count + 1, sizeof(track *)) };
         rq_err r = m.heap != NULL ? RQ_OK : RQ_ENOMEM;
         move_to(round, (change_cursor) { .index = 1 });
         if (merge->tracks.count > TRACKS_MAX)

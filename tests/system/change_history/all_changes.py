@@ -115,6 +115,16 @@ def life_of_databases(c):
         c.check(admin.request("GET", target + "&once").status == 400, f"{target} is refused")
 
 
+def first_write_of_a_cluster(c):
+    for write, expected in ((lambda admin: None, []), (lambda admin: admin.sql(TABLE), [("default", "missing")])):
+        admin = started(c, enable=False)
+        live = Follower(admin)
+        write(admin)
+        create(admin, "a")
+        live.wait(("a", "SCHEMA"))
+        same(c, brief(live.lines), [*expected, ("a", "CREATE"), ("a", "SCHEMA")], "the stream")
+
+
 def gaps_stop_no_other_database(c):
     admin = started(c, flags=["-changes-limit", "1MiB"])
     create(admin, "fine", "trimmed", "erased", "off", "purged")
@@ -203,7 +213,7 @@ def replay(c, lines):
 def random_writes_and_a_failover(c):
     cluster = c.started(3, c.flags(databases="db*"))
     front = Caller(rqproxy.started(c, list(cluster)))
-    live, names = Follower(front), [f"db{i}" for i in range(c.args.databases)]
+    live, names = Follower(front, "databases=db*"), [f"db{i}" for i in range(c.args.databases)]
     create(front, *names)
     leader = cluster.leader()
 
@@ -222,7 +232,7 @@ def random_writes_and_a_failover(c):
     partial = [i for i, line in enumerate(live.lines) if not line["position"].endswith(".0")]
     for node in cluster:
         for i in (0, rng.randrange(len(live.lines)), rng.choice(partial)):
-            query = f"from={live.lines[i]['position']}&min_index={flat(live.lines)[-1][0]}"
+            query = f"databases=db*&from={live.lines[i]['position']}&min_index={flat(live.lines)[-1][0]}"
             same(c, flat(read(Caller(node), query)), flat(live.lines[i + 1:]), f"{node.node_id} {query}")
 
 
@@ -310,7 +320,7 @@ def webhook_reports_gaps(c):
         c.check(c.node("wrong", *c.flags(**wrong)).log_says(text), f"{wrong} is refused")
 
 
-TESTS = [life_of_databases, gaps_stop_no_other_database, more_drops_than_the_catalog_keeps, access_and_limits, random_writes_and_a_failover,
+TESTS = [life_of_databases, first_write_of_a_cluster, gaps_stop_no_other_database, more_drops_than_the_catalog_keeps, access_and_limits, random_writes_and_a_failover,
          closed_databases_stay_closed, a_node_that_got_a_snapshot, large_rows_and_server_sent_events, a_database_that_cannot_continue, webhook_reports_gaps]
 
 
