@@ -17,6 +17,7 @@
 
 #define PAGE_SUMS (PAGE_QUESTION_BYTES + (uint64_t) PAGE_SUMS_MAX * PAGE_SUM_BYTES)
 #define IMPORT    (UINT64_C(32) * 1024 * 1024)
+#define RESTORED  (UINT64_C(64) * 1024 * 1024) /* the largest catalog, in base64 */
 
 #define EVERYBODY ROUTE_OPEN
 #define ANY_USER  ROUTE_ANY_USER
@@ -147,7 +148,7 @@
         ROW(access_change,           "/access/import",        EXACT,  POST,                         \
             MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, IMPORT,    NOTHING)         \
         ROW(access_change,           "/access/restore",       EXACT,  POST,                         \
-            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, IMPORT,    NOTHING)         \
+            MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, RESTORED,  NOTHING)         \
         ROW(access_read,             "/access/",              PREFIX, GET,                          \
             MAY(ACCESS),                 CLUSTER(ACCESS),         TEXT, BODY_NONE, NOTHING)         \
         ROW(access_change,           "/access/",              PREFIX, PUT | POST | DELETE,          \

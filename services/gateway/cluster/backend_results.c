@@ -56,7 +56,8 @@ void backend_send_credit(const exchange *ex, uint64_t bytes) {
 
 static void collect(exchange *ex, const result_header *result, rq_bytes piece) {
         /* Nothing is taken behind a gap, so that the text stays the beginning of the result. */
-        const size_t limit = ex->op->kind == EXCHANGE_CALL ? RECORD_BODY_BYTES_MAX : COLLECTED_BYTES_MAX;
+        const size_t limit =
+                ex->op->kind == EXCHANGE_CALL || ex->op->of_catalog ? RECORD_BODY_BYTES_MAX : COLLECTED_BYTES_MAX;
         if (ex->op->result.size + piece.size > limit || ex->op->result_cut ||
             rq_buf_append_bytes(&ex->op->result, piece) < 0)
                 ex->op->result_cut = true;

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { POSITIONS_MAX = 4096 }; /* more than a cluster has databases, dropped ones included */
+enum { POSITIONS_MAX = 4096 }; /* the most recently written databases */
 
 /* Zero-initialize. A database is identified by a hash of its name. Neither a collision nor an eviction lowers its
  * position. */

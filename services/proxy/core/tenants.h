@@ -9,7 +9,7 @@
 #include "share/quota.h"
 
 enum {
-        TENANTS_MAX             = 8192, /* more than a cluster has databases; beyond that, all are forgotten */
+        TENANTS_MAX             = 32768, /* more than a cluster has databases; beyond that, all are forgotten */
         TENANT_CREDENTIALS_MAX  = 32,   /* the one that was learned first is forgotten */
         TENANT_ADDRESS_SHARES   = 2,
 };
