@@ -128,7 +128,12 @@ static rq_err append_clock(const database_catalog *c, rq_buf *out) {
 
 rq_err catalog_pack_query(const database_catalog *c, const Rq__CatalogQuery *query, rq_buf *out) {
         const uint64_t index = access_catalog_index(c->access);
-        const rq_err r = catalog_pack(c, query->no_databases ? "" : query->name[0] != '\0' ? query->name : NULL, out);
+        const char *name = query->name[0] != '\0' ? query->name : NULL;
+        rq_err r = catalog_pack(c, query->no_databases || query->n_numbers > 0 ? "" : name, out);
+        for (size_t i = 0; i < query->n_numbers && r >= 0; i++) {
+                catalog_entry *e = catalog_find(c, query->numbers[i]);
+                r = e != NULL ? append_entry(e, out) : RQ_OK;
+        }
         if (r < 0 || !query->access)
                 return r;
         const bool is_enough = query->known_index == index ||

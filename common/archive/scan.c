@@ -15,6 +15,7 @@
 void archive_scan_done(archive_scan *s) {
         archive_done(&s->content);
         rq_buf_done(&s->gathered);
+        rq_table_done(&s->names);
 }
 
 __attribute__((format(printf, 3, 4))) static rq_err fail(archive_scan *s, rq_err error, const char *format, ...) {
@@ -40,11 +41,13 @@ static rq_err add_database(archive_scan *s, const tar_header *header, uint64_t o
             strcmp(header->name + size, ARCHIVE_SUFFIX) != 0)
                 return fail_here(s);
         memcpy(d.name, header->name, size);
-        if (a->count == ARCHIVE_DATABASES_MAX || archive_find(a, d.name) != NULL)
+        const uint32_t key = rq_crc32c(0, d.name, size);
+        if (a->count == ARCHIVE_DATABASES_MAX ||
+            (rq_table_get(&s->names, key) != NULL && archive_find(a, d.name) != NULL))
                 return fail_here(s);
         if (a->databases == NULL)
                 a->databases = calloc(ARCHIVE_DATABASES_MAX, sizeof d);
-        if (a->databases == NULL)
+        if (a->databases == NULL || rq_table_put(&s->names, key, a->databases) < 0)
                 return fail(s, RQ_ENOMEM, "out of memory");
         a->databases[a->count++] = d;
         return RQ_OK;

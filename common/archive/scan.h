@@ -4,6 +4,7 @@
 #define RQ_ARCHIVE_SCAN_H
 
 #include "archive/archive.h"
+#include "base/table.h"
 #include "archive/tar.h"
 
 /* {0} is at the beginning. */
@@ -15,6 +16,7 @@ typedef struct archive_scan {
         enum { SCAN_HEADER, SCAN_DATABASE, SCAN_ACCESS, SCAN_PADDING, SCAN_MANIFEST, SCAN_END, SCAN_PLAIN } part;
         uint64_t left;      /* bytes of that part; for a header, `gathered` tells */
         rq_buf gathered;    /* a header or the manifest */
+        rq_table names;     /* its keys are the checksums of the names so far */
         bool has_skipped;
 } archive_scan;
 

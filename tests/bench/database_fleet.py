@@ -72,8 +72,10 @@ class Fleet:
 
     def rqctl(self, *words: str) -> None:
         credentials = {"RQLITE_HOST": f"http://{harness.ADMIN}@{self.node.address()}", "RQSQL_PASSWORD": harness.ADMIN_PASSWORD}
-        subprocess.run([os.path.join(os.path.dirname(self.node.binary), "rqctl"), *words], env={**os.environ, **credentials},
-                       cwd=self.node.work_dir, stdout=subprocess.DEVNULL, check=True)
+        done = subprocess.run([os.path.join(os.path.dirname(self.node.binary), "rqctl"), *words], env={**os.environ, **credentials},
+                              cwd=self.node.work_dir, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise SystemExit(f"rqctl {words[0]}: {done.stderr[-1000:]}")
 
     def as_owner(self, client: Client, name: str, route: str, sql: str) -> Any:
         headers = {"Authorization": harness.bearer(self.tokens[name]), "Content-Type": "application/json"}

@@ -239,6 +239,7 @@ def measure_fleet(args, nodes):
         return [[milliseconds(fleet.as_owner, client, fleet.active[i], "query", SELECT) for fleet, client in zip(pair, clients)] for i in positions]
 
     yield compare("CPU to create them", *(fleet.cost_of(Fleet.create).cpu_seconds for fleet in pair), "s", 12)
+    yield report("idle memory (PSS)", pair[1].node.pss_kib() / 1024, "MiB", 100, "and %.0f MiB" % (pair[0].node.pss_kib() / 1024))
     yield from compare_task("migration", Fleet.migrate)
     yield report("memory under load (PSS)", pair[1].cost_of(Fleet.load).peak_mib, "MiB", 500, "and %.0f MiB" % pair[0].cost_of(Fleet.load).peak_mib)
     yield compare_medians("SELECT by key in each active database", selects(list(range(len(pair[0].active))) * 2), "ms", 1.1)

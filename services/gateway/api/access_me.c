@@ -46,7 +46,7 @@ static void on_databases(exchange *ex, const failure_answer *refusal, const data
 
 static void show(exchange *ex) {
         if (ex->identity != NULL)
-                catalog_read(ex, "", READ_NONE, on_databases);
+                catalog_read_granted(ex, "", READ_NONE, on_databases);
         else
                 respond(ex, ex->user.size > 0 ? "file" : "anonymous", json_array());
 }

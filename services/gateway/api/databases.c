@@ -135,7 +135,7 @@ static read_level level_of(const exchange *ex) {
 static void read_catalog(exchange *ex, const char *name, catalog_read_done *done) {
         static const char *const allowed[] = { COMMON_PARAMS, "level", NULL };
         if (management_check_params(ex, allowed))
-                catalog_read(ex, name, level_of(ex), done);
+                catalog_read_granted(ex, name, level_of(ex), done);
 }
 
 /* A user of the catalog sees the databases in which it has a privilege. */

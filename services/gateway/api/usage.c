@@ -139,8 +139,8 @@ static void on_listed(exchange *ex, const failure_answer *refusal, const databas
 static void complete(exchange *ex) {
         static const char *const allowed[] = { COMMON_PARAMS, NULL };
         if (management_check_params(ex, allowed))
-                catalog_read(ex, ex->params.database != DEFAULT_DATABASE ? ex->database_name.text : "",
-                             READ_LINEARIZABLE, on_listed);
+                catalog_read_granted(ex, ex->params.database != DEFAULT_DATABASE ? ex->database_name.text : "",
+                                     READ_LINEARIZABLE, on_listed);
 }
 
 const endpoint_functions usage_endpoint = { .complete = complete };

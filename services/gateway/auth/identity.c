@@ -200,6 +200,35 @@ uint64_t identity_revoked_index(const identity *who) {
 
 /* --- rights ------------------------------------------------------------------------------- */
 
+/* False: the list is full. */
+static bool add_number(uint64_t numbers[static IDENTITY_DATABASES_MAX], size_t *count, uint64_t number) {
+        size_t at = *count;
+        while (numbers[at - 1] > number)
+                at--;
+        if (numbers[at - 1] == number)
+                return true;
+        if (*count == IDENTITY_DATABASES_MAX)
+                return false;
+        memmove(numbers + at + 1, numbers + at, ((*count)++ - at) * sizeof *numbers);
+        numbers[at] = number;
+        return true;
+}
+
+size_t identity_databases(identity *who, uint64_t ret_numbers[static IDENTITY_DATABASES_MAX]) {
+        const roles found = find_roles(who);
+        size_t count = 1;
+        if (rq_permissions_cover(found.may, RQ_MAY_ACCESS))
+                return 0;
+        ret_numbers[0] = DEFAULT_DATABASE;
+        for (size_t i = 0; i < found.count; i++) {
+                const Rq__AccessRole *role = access_find_role(who->all->copy->catalog, rq_bytes_text(found.names[i]));
+                for (size_t k = 0; role != NULL && k < role->n_grants; k++)
+                        if (!add_number(ret_numbers, &count, role->grants[k]->database))
+                                return 0;
+        }
+        return count;
+}
+
 static unsigned allowed_by_claims(const identity *who, const database_rights *r) {
         const jwt_reach reach = who->kind == IDENTITY_JWT ? jwt_reach_in(&who->claims, rq_bytes_text(r->name.text))
                                                           : JWT_WRITES;

@@ -95,6 +95,12 @@ identity_status identity_check(identity *who);
 /* The last log entry that created its user or key, or took any right from it. 0: it is gone. */
 uint64_t identity_revoked_index(const identity *who);
 
+enum { IDENTITY_DATABASES_MAX = 256 };
+
+/* The default database, and those in which its roles have grants, by rising number. Returns their count. 0: there are
+ * too many, or a permission lets it see all. */
+size_t identity_databases(identity *who, uint64_t ret_numbers[static IDENTITY_DATABASES_MAX]);
+
 /* Its rights in a database, up to date. A database's number never gets another name. The result is borrowed until the
  * next call, unless the caller counts itself among the holders. NULL: out of memory. */
 database_rights *identity_rights(identity *who, uint64_t number, const char *name);

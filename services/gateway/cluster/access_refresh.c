@@ -21,6 +21,7 @@ typedef struct reader {
         uint64_t running, next;       /* their check numbers; 0: there is none */
         rq_list waiting, waiting_next;
         uint64_t announcements;       /* when the running one was sent */
+        bool has_yielded;             /* its next read starts when the local one has ended */
         rq_timer start;
 } reader;
 
@@ -112,6 +113,8 @@ static void finish(reader *r, const failure_answer *refusal) {
         const access_stage stage = refusal != NULL ? STAGE_FAILED : r->is_linearizable ? STAGE_CONFIRMED : STAGE_LOADED;
         if (r->next != 0)
                 rq_timer_set(&r->start, 0);
+        if (reader_of(r->gw, true)->has_yielded)
+                rq_timer_set(&reader_of(r->gw, true)->start, 0);
         while (!rq_list_empty(&r->waiting)) {
                 exchange *ex = RQ_LIST_ENTRY(r->waiting.next, exchange, waiting);
                 exchange_end_wait(ex);
@@ -178,8 +181,19 @@ static void send_read(reader *r) {
         backend_start_call(ex, on_read);
 }
 
+/* After the gateway's start, both readers would fetch the whole catalog. The local one needs no leader. */
+static bool yields(const reader *r) {
+        const reader *local = reader_of(r->gw, false);
+        const access_copy *copy = &r->gw->access_copy;
+        return r != local && !r->has_yielded && copy->is_enabled && copy->catalog == NULL &&
+               (local->running != 0 || local->next != 0);
+}
+
 static void on_start(void *arg) {
         reader *r = arg;
+        r->has_yielded = yields(r);
+        if (r->has_yielded)
+                return;
         r->running = RQ_TAKE(r->next, 0);
         exchange_move_all(&r->waiting_next, &r->waiting);
         send_read(r);

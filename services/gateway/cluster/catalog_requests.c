@@ -1,5 +1,6 @@
 #include "cluster/catalog_requests.h"
 
+#include <malloc.h>
 #include <stdio.h>
 
 #include "base/cleanup.h"
@@ -16,6 +17,7 @@ typedef struct step {
 
 _Static_assert(sizeof(step) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
 
+enum { TRIMMED_ENTRIES_MIN = 2000 }; /* a listing of so many leaves megabytes of free heap */
 #define HOLD_US (TIMEOUT_DEFAULT_S * UINT64_C(1000000))
 
 /* The step has the deadline. */
@@ -70,7 +72,7 @@ static failure_answer answer_of(unsigned status, error_code error, rq_bytes text
 
 static void on_read(exchange *ex, unsigned status, rq_bytes result) {
         catalog_read_done *done = ((const step *) exchange_own(ex))->on_read;
-        RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
+        database_catalog catalog = {0};
         const bool is_read = status == 200 && !ex->op->result_cut && catalog_unpack(result, &catalog) >= 0;
         const failure_answer refusal =
                 status != 200 ? answer_of(status, ex->op->error, result)
@@ -79,12 +81,14 @@ static void on_read(exchange *ex, unsigned status, rq_bytes result) {
         exchange_free(ex);
         if (client != NULL)
                 done(client, is_read ? NULL : &refusal, is_read ? &catalog : NULL);
+        const bool is_large = catalog.count >= TRIMMED_ENTRIES_MIN;
+        catalog_done(&catalog);
+        if (is_large)
+                (void) malloc_trim(0);
 }
 
-void catalog_read(exchange *client, const char *name, read_level level, catalog_read_done *done) {
-        Rq__CatalogQuery query = RQ__CATALOG_QUERY__INIT;
-        query.name = (char *) name;
-        exchange *ex = open_step(client->gw, exchange_time_left_us(client), &query.base,
+static void start_read(exchange *client, const Rq__CatalogQuery *query, read_level level, catalog_read_done *done) {
+        exchange *ex = open_step(client->gw, exchange_time_left_us(client), &query->base,
                                  (step) { .client_id = client->id, .on_read = done });
         if (ex == NULL) {
                 done(client, &busy, NULL);
@@ -101,6 +105,22 @@ void catalog_read(exchange *client, const char *name, read_level level, catalog_
         ex->op->way = level == READ_NONE ? WAY_QUERY : WAY_READ;
         exchange_hold(client, &for_catalog, HOLD_US);
         backend_start_call(ex, on_read);
+}
+
+void catalog_read(exchange *client, const char *name, read_level level, catalog_read_done *done) {
+        Rq__CatalogQuery query = RQ__CATALOG_QUERY__INIT;
+        query.name = (char *) name;
+        start_read(client, &query, level, done);
+}
+
+void catalog_read_granted(exchange *client, const char *name, read_level level, catalog_read_done *done) {
+        Rq__CatalogQuery query = RQ__CATALOG_QUERY__INIT;
+        uint64_t numbers[IDENTITY_DATABASES_MAX];
+        query.name = (char *) name;
+        query.numbers = numbers;
+        if (name[0] == '\0' && client->identity != NULL)
+                query.n_numbers = identity_databases(client->identity, numbers);
+        start_read(client, &query, level, done);
 }
 
 static unsigned status_of(error_code error) {

@@ -13,6 +13,8 @@ typedef void catalog_change_done(exchange *ex, const failure_answer *refusal, co
 
 /* name: only the live database of this name; "": all, in any state. The request's min_index applies. */
 void catalog_read(exchange *client, const char *name, read_level level, catalog_read_done *done);
+/* The same, but "" may omit the databases in which the client's user has no grant, so a tenant's listing is cheap. */
+void catalog_read_granted(exchange *client, const char *name, read_level level, catalog_read_done *done);
 
 void catalog_change(exchange *client, const Rq__CatalogChange *change, catalog_change_done *done);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "base/keyed_hash.h"
 
 enum { REQUEST_NS = 10 * 1000 }; /* the load of a request that reaches no other service */
 
@@ -40,12 +41,18 @@ void usage_done(usage_table *t) {
                 free(d);
         }
         rq_table_done(&t->named);
+        rq_table_done(&t->by_name);
+}
+
+static uint64_t hash_of(const database_name *name) {
+        return rq_keyed_hash(&(rq_hash_key) {0}, rq_bytes_text(name->text)).low;
 }
 
 void usage_remove_database(usage_table *t, uint64_t number) {
         database_usage *d = rq_table_remove(&t->named, number);
         if (d == NULL)
                 return;
+        (void) rq_table_remove(&t->by_name, hash_of(&d->name));
         const usage_counts rest = since_ranked(d);
         add_counts(&t->unlisted, &rest);
         usage_forget_users(d);
@@ -53,20 +60,19 @@ void usage_remove_database(usage_table *t, uint64_t number) {
 }
 
 void usage_add_database(usage_table *t, uint64_t number, const database_name *name) {
-        database_usage *d;
         if (number == DEFAULT_DATABASE || rq_table_get(&t->named, number) != NULL)
                 return;
-        for (size_t cursor = 0; (d = rq_table_next(&t->named, &cursor, NULL)) != NULL;) {
-                if (strcmp(d->name.text, name->text) == 0) {
-                        usage_remove_database(t, d->number);
-                        break;
-                }
-        }
+        database_usage *d = rq_table_get(&t->by_name, hash_of(name));
+        if (d != NULL && strcmp(d->name.text, name->text) == 0)
+                usage_remove_database(t, d->number);
         d = calloc(1, sizeof *d);
-        if (d == NULL || rq_table_put(&t->named, number, d) < 0)
+        if (d == NULL || rq_table_put(&t->named, number, d) < 0) {
                 free(d);
-        else
-                *d = (database_usage) { .number = number, .name = *name };
+                return;
+        }
+        *d = (database_usage) { .number = number, .name = *name };
+        if (rq_table_put(&t->by_name, hash_of(name), d) < 0)
+                usage_remove_database(t, number);
 }
 
 static usage_counts *counts_of_user(database_usage *d, rq_bytes name) {

@@ -41,6 +41,7 @@ typedef struct database_usage {
 typedef struct usage_table {
         database_usage of_default;
         rq_table named;           /* by number */
+        rq_table by_name;         /* the same, by the hash of their name */
         usage_counts unlisted;    /* what databases have counted while they were not listed */
         uint64_t ranked_us;
 } usage_table;

@@ -223,7 +223,7 @@ static rq_err read_all(const files_io *io, int folder_fd, rq_buf *ret_bytes) {
                 if (r < 0)
                         return r;
                 bytes.size += size;
-        } while (size > 0 && bytes.size <= STATE_FILE_BYTES_MAX);
+        } while (size == 4096 && bytes.size <= STATE_FILE_BYTES_MAX);
         *ret_bytes = RQ_TAKE(bytes, (rq_buf) {0});
         return RQ_OK;
 }

@@ -66,6 +66,15 @@ rq_err registry_queue(registry *r, const catalog_entry *entry, record_header *he
         return e < 0 ? e : rq_buf_append_bytes(&s->pending, body);
 }
 
+rq_err registry_queue_deferred(registry *r, const catalog_entry *entry, record_header *header, rq_bytes body) {
+        slot *s = slot_find(r, entry->number);
+        const bool is_unused = s == NULL || s->is_deferred;
+        const rq_err e = registry_queue(r, entry, header, body);
+        if (is_unused && (s = slot_find(r, entry->number)) != NULL)
+                slot_set_deferred(s, true);
+        return e;
+}
+
 void registry_flush(registry *r, const rq_uuid *disk_uuid) {
         r->disk_uuid = *disk_uuid;
         while (!rq_list_empty(&r->touched)) {
@@ -80,6 +89,8 @@ void registry_flush(registry *r, const rq_uuid *disk_uuid) {
 #define PASSED_FORK "its directory is missing, and its source has passed the fork"
 
 void registry_check_forks(registry *r, const slot *source) {
+        if (r->phase_counts[SLOT_FORKING] == 0)
+                return;
         EACH_SLOT(&r->others, s)
                 if (slot_awaits_source(s) && s->entry.source == source->entry.number &&
                     s->entry.number <= source->applied_index)

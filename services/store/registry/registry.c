@@ -16,6 +16,7 @@
 enum {
         CHECKPOINT_THREADS = 8,
         OPEN_THREADS       = 8,
+        DEFERRED_AT_ONCE   = 16,
         COPY_THREADS       = 4,
         EVICT_POLL_US      = 20 * 1000,
         STACK_BYTES        = 64 * 1024 * 1024, /* these threads parse schemas */
@@ -64,6 +65,19 @@ static bool make_room(registry *r) {
         return may_come;
 }
 
+static void admit_deferred(registry *r, uint32_t count) {
+        EACH_SLOT(&r->others, s) {
+                if (count == 0 || r->deferred_count == 0)
+                        return;
+                if (s->is_deferred) {
+                        slot_set_deferred(s, false);
+                        count--;
+                }
+        }
+}
+
+bool registry_has_deferred(const registry *r) { return r->deferred_count > 0; }
+
 static void on_settle(void *arg) {
         registry *r = arg;
         if (r->phase_counts[SLOT_LEAVING] + r->phase_counts[SLOT_RETIRING] > 0) {
@@ -77,6 +91,8 @@ static void on_settle(void *arg) {
                 else if (r->open_count < r->options.open_max && !r->finishing)
                         slot_open(s);
         }
+        if (r->waiting_count < DEFERRED_AT_ONCE)
+                admit_deferred(r, DEFERRED_AT_ONCE - r->waiting_count);
         if (r->finishing || make_room(r))
                 return;
         /* The log waits for no client, and a read only for other reads. Databases take turns in the extra place. */
@@ -91,6 +107,8 @@ static void on_settle(void *arg) {
 
 rq_err slot_for(registry *r, const catalog_entry *entry, slot **ret_slot) {
         *ret_slot = slot_find(r, entry->number);
+        if (*ret_slot != NULL && (*ret_slot)->is_deferred)
+                slot_set_deferred(*ret_slot, false);
         return *ret_slot != NULL ? RQ_OK : slot_new(r, entry, SLOT_WAITING, ret_slot);
 }
 
@@ -210,6 +228,7 @@ void registry_tick(registry *r, const record_header *last) {
                 }
         }
         registry_flush(r, &r->disk_uuid);
+        admit_deferred(r, DEFERRED_AT_ONCE); /* also while clients keep the queue long */
         blocked_slots_tick(r);
         closed_pages_expire(r, now_us);
         rq_task_post(&r->settle);

@@ -129,8 +129,12 @@ void registry_visit(registry *r, void (*visit)(void *arg, database *d), void *ar
 
 /* --- for the router --------------------------------------------------------------------------- */
 
+bool registry_has_deferred(const registry *r);
+
 /* Each queues a record for the entry's database, until registry_flush(). Errors: RQ_ENOMEM. */
 rq_err registry_queue(registry *r, const catalog_entry *entry, record_header *header, rq_bytes body);
+/* For a record that all databases get. Closed ones are opened a few at a time, or when something else needs them. */
+rq_err registry_queue_deferred(registry *r, const catalog_entry *entry, record_header *header, rq_bytes body);
 rq_err registry_queue_default(registry *r, rq_bytes record); /* as it is, with its checksum */
 rq_err registry_queue_marker(registry *r, const record_header *header, uint64_t outcome, bool forks); /* for that too */
 rq_err registry_end_load(registry *r, uint64_t number, const record_header *header); /* if it has one */

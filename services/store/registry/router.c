@@ -131,7 +131,7 @@ static bool wants_floor(const router *r) {
 
 /* The checkpoints are asked for when all is applied, so that each database makes only one. */
 void router_progress(router *r) {
-        if (!wants_floor(r) || router_applied_index(r) < r->wanted_floor)
+        if (!wants_floor(r) || registry_has_deferred(r->registry) || router_applied_index(r) < r->wanted_floor)
                 return;
         registry_checkpoint(r->registry, r->wanted_floor);
         save_from(r, r->wanted_floor);
@@ -340,8 +340,8 @@ static rq_err route_forgetting(router *r, const record_header *header) {
         for (size_t i = 0; i < r->catalog.count && e >= 0; i++) {
                 copy = *header;
                 if (r->catalog.entries[i].state == DATABASE_LIVE)
-                        e = registry_queue(r->registry, &r->catalog.entries[i], &copy,
-                                           rq_bytes_of(forget, (size_t) (forget_end - forget)));
+                        e = registry_queue_deferred(r->registry, &r->catalog.entries[i], &copy,
+                                                    rq_bytes_of(forget, (size_t) (forget_end - forget)));
         }
         r->wanted_floor = header->index;
         return e;

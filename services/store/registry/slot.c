@@ -17,7 +17,10 @@ enum {
 
 static bool is_open(slot_phase phase) { return phase >= SLOT_OPENING && phase <= SLOT_PURGING; }
 static bool counts_as_open(const slot *s) { return is_open(s->phase) && !slot_is_default(s); }
-static bool counts_as_waiting(const slot *s) { return s->phase == SLOT_WAITING && !slot_is_default(s); }
+
+static bool counts_as_waiting(const slot *s) {
+        return s->phase == SLOT_WAITING && !slot_is_default(s) && !s->is_deferred;
+}
 
 static void enlist(slot *s, slot_phase phase) {
         registry *r = s->registry;
@@ -25,6 +28,7 @@ static void enlist(slot *s, slot_phase phase) {
         r->phase_counts[phase]++;
         r->open_count += counts_as_open(s);
         r->waiting_count += counts_as_waiting(s);
+        r->deferred_count += s->is_deferred;
         rq_list_append(is_open(phase) ? &r->open : counts_as_waiting(s) ? &r->waiting : &r->others, &s->node);
 }
 
@@ -32,12 +36,21 @@ static void delist(slot *s) {
         s->registry->phase_counts[s->phase]--;
         s->registry->open_count -= counts_as_open(s);
         s->registry->waiting_count -= counts_as_waiting(s);
+        s->registry->deferred_count -= s->is_deferred;
         rq_list_remove(&s->node);
+}
+
+void slot_set_deferred(slot *s, bool is_deferred) {
+        rq_assert(s->phase == SLOT_WAITING);
+        delist(s);
+        s->is_deferred = is_deferred;
+        enlist(s, SLOT_WAITING);
+        rq_task_post(&s->registry->settle);
 }
 
 static void transition(slot *s, slot_event event) {
         const slot_phase phase = slot_phase_after(s->phase, event);
-        rq_assert(phase != SLOT_NO_PHASE);
+        rq_assert(phase != SLOT_NO_PHASE && !s->is_deferred);
         if (is_open(s->phase) && is_open(phase)) {
                 s->registry->phase_counts[s->phase]--;
                 s->registry->phase_counts[phase]++;

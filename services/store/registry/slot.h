@@ -27,6 +27,7 @@ typedef struct slot {
         uint64_t used_us, evict_us;
         bool was_used;       /* since the last tick */
         rq_err blocked_by;   /* as of the last tick; RQ_OK: it isn't blocked */
+        bool is_deferred;    /* it waits with a record for all databases, and lets those with clients go first */
         bool is_shed;        /* its records are dropped, and the log keeps them. It doesn't run before a restart */
         bool awaits_restart; /* it is shed, and its task has succeeded */
         bool is_working;     /* as of its last news, its writer has no condition to report */
@@ -71,8 +72,9 @@ struct registry {
         slot *main;                 /* slot 0 */
         rq_table slots;             /* by number */
         rq_list open;               /* opening to closing; the one that was unused for longest is first */
-        rq_list waiting, others;    /* others: forking and failed */
+        rq_list waiting, others;    /* others: forking, failed and deferred */
         uint32_t open_count, waiting_count; /* without slot 0 */
+        uint32_t deferred_count;
         uint32_t phase_counts[SLOT_PHASES];
         rq_list touched;            /* slots with new pending records */
         rq_list closed;             /* closed_pages.c */
@@ -119,6 +121,7 @@ rq_err slot_for(registry *r, const catalog_entry *entry, slot **ret_slot);
 /* slot.c: the phases. */
 rq_err slot_new(registry *r, const catalog_entry *entry, slot_phase phase, slot **ret_slot);
 void slot_free(slot *s); /* closes its database, and waits for that */
+void slot_set_deferred(slot *s, bool is_deferred); /* while it waits */
 void slot_open(slot *s);
 void slot_drain(slot *s);
 void slot_discard(slot *s); /* closes it with its entries unapplied; it has then failed */

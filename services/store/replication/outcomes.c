@@ -65,24 +65,34 @@ static void note_open(void *arg, database *d) {
                 note_position(arg, d->options.number, &d->state);
 }
 
-/* Databases that were closed since the last tick, or that this process has never opened. */
+/* Databases that were closed since the last tick, or that this process has never opened. Entries and rows are both
+ * ordered by number. */
 static void note_closed(store *s) {
         const database_catalog *c = router_catalog(s->router);
-        for (size_t i = 0; i < c->count; i++) {
+        const mark_table *t = &s->marks.table;
+        for (size_t i = 0, at = 0; i < c->count; i++) {
                 const catalog_entry *e = &c->entries[i];
-                const mark_row *row = mark_table_row(&s->marks.table, e->number);
                 store_state state;
-                if (e->durable_index > (row != NULL ? mark_row_last(row)->index : 0) &&
+                while (at < t->count && t->rows[at].database < e->number)
+                        at++;
+                const bool has_row = at < t->count && t->rows[at].database == e->number;
+                if (e->durable_index > (has_row ? mark_row_last(&t->rows[at])->index : 0) &&
                     database_directory_position(registry_directory_fd(s->registry), e->number, &state))
                         note_position(s, e->number, &state);
         }
 }
 
 static void note_purged(store *s) {
+        const database_catalog *c = router_catalog(s->router);
         mark_table *t = &s->marks.table;
-        for (size_t i = 0; i < t->count; i++)
-                if (mark_row_last(&t->rows[i])->index != MARK_PURGED && !exists(s, t->rows[i].database))
-                        mark_table_add(t, (database_mark) { t->rows[i].database, MARK_PURGED, 0 });
+        for (size_t i = 0, at = 0; i < t->count; i++) {
+                const uint64_t number = t->rows[i].database;
+                while (at < c->count && c->entries[at].number < number)
+                        at++;
+                if (number != DEFAULT_DATABASE && (at == c->count || c->entries[at].number != number) &&
+                    mark_row_last(&t->rows[i])->index != MARK_PURGED)
+                        mark_table_add(t, (database_mark) { number, MARK_PURGED, 0 });
+        }
 }
 
 bool outcomes_tick(store *s) {
