@@ -101,8 +101,9 @@ static bool is_address(const char *word) {
 static rq_err choose_database(session *s, rq_bytes name) {
         database_choice choice;
         if (!database_choice_read(name, &choice)) {
-                session_usage_error(s, "invalid database \"%.*s\": " DATABASE_CHOICE_RULE, (int) name.size,
-                                    (const char *) name.data);
+                session_usage_error(s, "invalid database \"%.*s\": " DATABASE_CHOICE_RULE "%s", (int) name.size,
+                                    (const char *) name.data,
+                                    memchr(name.data, '*', name.size) != NULL ? ". --databases takes a pattern" : "");
                 return RQ_EINVAL;
         }
         if (s->http.database.name[0] != '\0' && !s->database_is_implied &&

@@ -579,7 +579,9 @@ static void read_all(exchange *ex) {
         r->is_merged = true;
         if (ex->params.databases.data == NULL)
                 ex->params.databases = rq_bytes_text("*");
-        if (!database_pattern_is_valid(ex->params.databases) || ex->params.misplaced_name.size > 0)
+        if (ex->params.misplaced_name.size > 0)
+                api_refuse_invalid(ex, "the parameter is named databases, as in /changes?databases=shop-*");
+        else if (!database_pattern_is_valid(ex->params.databases))
                 api_refuse_invalid(ex, "databases " DATABASE_PATTERN_RULE);
         else
                 read_changes(ex);

@@ -15,6 +15,7 @@
 #include "access_text.h"
 #include "api/access_bodies.h"
 #include "api/access_documents.h"
+#include "api/access_request.h"
 #include "api/management.h"
 #include "base/cleanup.h"
 #include "cluster/database_names.h"
@@ -77,6 +78,9 @@ static json_t *with_warnings(json_t *take_object, exchange *ex, const Rq__Catalo
         if (asked == OPERATION(UNDROP))
                 warnings = warn_of_roles(warnings, ex, result->database->number,
                                          "the grants of these roles on the database apply again");
+        const access_order *owner = is_new ? lifecycle_order_of(ex)->owner : NULL;
+        if (owner != NULL && access_file_has_user(ex->gw->access, owner->change.operations[0]->name))
+                warnings = document_append(warnings, json_string("the owner " ACCESS_SHADOWED));
         if (is_new && result->database->took_name_index != 0)
                 warnings = document_append(warnings, json_string("grants on the dropped database of this name do not "
                                                                  "apply to the new one: rqctl access check lists any"));

@@ -76,6 +76,8 @@ static bool classify(session *s, const char *directory, const char *name, migrat
                 return snprintf(record->name, sizeof record->name, "%s", name) > 0;
         else if (is_numbered && matches(name, "*.@(go|py|js|cjs|mjs|ts|rb|php|java|rs|sh)"))
                 session_error(s, "%s: only .sql migrations can be applied. Use the tool that created it", name);
+        else if (is_numbered && matches(name, "*.sql.txt"))
+                session_error(s, "%s: a migration's name must end in .sql. Rename the file", name);
         else if (matches(name, "R__*.sql"))
                 session_error(s, "%s: repeatable migrations are not supported. Give the file a number", name);
         else if (matches(name, "*.sql"))
@@ -134,6 +136,20 @@ static int compare_versions(const void *a, const void *b) {
         return strverscmp(((const migration_file *) a)->record.version, ((const migration_file *) b)->record.version);
 }
 
+/* 002_orders_down.sql may revert a migration, while 002_scale_down.sql is one. */
+static void check_direction(session *s, const migration_files *list, const migration_file *file) {
+        const char *name = file->record.name;
+        if (!matches(name, "*[-_]@(down|rollback|undo).sql"))
+                return;
+        bool reverts = file->text.size > 0 && strcasestr((const char *) file->text.data, "drop") != NULL;
+        for (const migration_file *other = list->files; other < list->files + list->count; other++)
+                reverts |= other != file && (compare_versions(other, file) == 0 ||
+                                             matches(other->record.name, "*[-_]up.sql"));
+        if (reverts)
+                session_error(s, "%s may revert a migration. If so, end its name in .down.sql, which is ignored; "
+                              "otherwise in .up.sql", name);
+}
+
 bool migration_files_read(session *s, const char *directory, migration_files *list) {
         list_files(s, directory, list);
         if (list->count > 0)
@@ -145,6 +161,7 @@ bool migration_files_read(session *s, const char *directory, migration_files *li
                         session_error(s, "%s and %s have the same number. Renumber the one that is not applied yet",
                                       file[-1].record.name, file->record.name);
                 read_file(s, directory, file);
+                check_direction(s, list, file);
         }
         return !s->failed;
 }

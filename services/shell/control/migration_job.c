@@ -113,12 +113,18 @@ static void explain(migration_job *m, migration_step step, const json_value *res
                 o->line = migration_line_at(rq_buf_bytes(&o->file->text), step.offset);
         if (is_deferred)
                 (void) fleet_fail(job, job->error.code, "a deferred foreign key is violated at the end of the file");
+        if (o->present_count == 0 && m->has_schema && strstr(job->error.text, "already exists") != NULL)
+                (void) fleet_fail(job, job->error.code, "%s. --baseline adopts an existing schema", job->error.text);
         if (!migration_assertion_failed(step, document_text(result, "error"), &table))
                 return;
         if (step.kind == STEP_NO_CHILDREN)
                 (void) fleet_fail(job, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY, "DROP TABLE would delete or change rows of "
                                   "%.*s. To keep them, put PRAGMA foreign_keys=OFF before it; otherwise DELETE the "
                                   "rows first", TEXT_OF(table));
+        else if (step.kind == STEP_NO_DANGLING)
+                (void) fleet_fail(job, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY, "a foreign key of %.*s would name a dropped "
+                                  "table. To rebuild a table, drop the old one, and then rename the new one",
+                                  TEXT_OF(table));
         else if (step.kind == STEP_NO_VIOLATIONS)
                 (void) fleet_fail(job, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY, "foreign_key_check: a row of %.*s refers to "
                                   "a missing row", TEXT_OF(table));

@@ -23,6 +23,9 @@ typedef struct builder {
         size_t offset;         /* of the current statement, or of the problem */
         size_t begin_offset;   /* of the file's open BEGIN, or SIZE_MAX */
         bool enforces, defers; /* foreign keys, at the current statement */
+        bool has_renamed;
+        rq_buf dropped;        /* since then: the names, as literals that each follow a comma */
+        size_t dropped_offset; /* of the last of these statements */
         rq_err error;
 } builder;
 
@@ -98,9 +101,21 @@ static void add_drop_check(builder *b, rq_bytes sql, rq_bytes table) {
                 add_sql(b, STEP_OWN, "PRAGMA defer_foreign_keys = ON");
 }
 
+/* A rebuild that renames the old table first takes its children's foreign keys along, and then drops their parent. */
+static void add_dangling_check(builder *b) {
+        b->offset = b->dropped_offset;
+        if (b->dropped.size > 0)
+                add_sql(b, STEP_NO_DANGLING,
+                        FAIL_WITH("t.name") "FROM main.sqlite_schema AS t, pragma_foreign_key_list(t.name, 'main') AS "
+                        "k WHERE t.type = 'table' AND k.\"table\" COLLATE NOCASE IN (%s) AND k.\"table\" COLLATE "
+                        "NOCASE NOT IN (SELECT name FROM main.sqlite_schema)", (const char *) b->dropped.data + 1);
+        rq_buf_done(&b->dropped);
+        b->offset = SIZE_MAX;
+}
+
 /* Whether a short text matches a shell pattern, ignoring case. */
 static bool matches(rq_bytes text, const char *pattern) {
-        char copy[128];
+        char copy[512];
         if (text.size == 0 || text.size >= sizeof copy)
                 return false;
         (void) snprintf(copy, sizeof copy, "%.*s", (int) text.size, (const char *) text.data);
@@ -142,7 +157,7 @@ static const char *absorb(builder *b, rq_bytes sql, bool begins) {
 }
 
 static const char *add_statement(builder *b, rq_bytes sql) {
-        RQ_CLEANUP(rq_buf_done) rq_buf table = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf table = {0}, name = {0};
         const rq_bytes word = rq_bytes_of(sql.data, sql_scan_skip_word(sql, 0));
         switch (statement_kind_of(sql)) {
         case STATEMENT_EMPTY: return NULL;
@@ -157,7 +172,14 @@ static const char *add_statement(builder *b, rq_bytes sql) {
                 return "VACUUM cannot run in a migration's transaction. Use rqsql --databases PATTERN --write VACUUM";
         if (sql_word_is(word, "pragma"))
                 return add_pragma(b, sql);
-        if (b->enforces && statement_drops_table(sql, &table))
+        const bool drops = statement_drops_table(sql, &table);
+        b->has_renamed |= sql_word_is(word, "alter") && matches(sql, "*rename+([[:space:]])to*");
+        if (drops && b->has_renamed) {
+                const char *literal = quote(b, rq_buf_bytes(&table), &name);
+                b->error = b->error ?: rq_buf_printf(&b->dropped, ",%s", literal);
+                b->dropped_offset = b->offset;
+        }
+        if (drops && b->enforces)
                 add_drop_check(b, sql, rq_buf_bytes(&table));
         add(b, STEP_OF_FILE, sql);
         return NULL;
@@ -251,6 +273,7 @@ const char *migration_script_build(migration_script *script, const migration_rec
         add_position_check(&b, record);
         const char *problem = check_encoding(&b, text) ?: cut_down_section(&b, &text) ?: add_statements(&b, text);
         *line = migration_line_at(text, b.offset);
+        add_dangling_check(&b);
         add_record(&b, record);
         return b.error < 0 ? rq_err_text(b.error) : problem;
 }

@@ -19,6 +19,7 @@ typedef enum step_kind {
         STEP_IS_NEXT,       /* rq_migrations has exactly the earlier files */
         STEP_NO_CHILDREN,   /* DROP TABLE changes no child rows */
         STEP_NO_VIOLATIONS, /* PRAGMA foreign_key_check finds nothing */
+        STEP_NO_DANGLING,   /* no foreign key names a table that was dropped after a rename */
 } step_kind;
 
 /* A statement of the request, and so one of its results. */

@@ -3,6 +3,11 @@
 #include "control/databases.h"
 #include "control/documents.h"
 
+static void hint_if_missing(const control *c, const reply *r, const char *hint) {
+        if (r->answer.error == ERROR_NO_DATABASE && !c->s.json_errors)
+                (void) fprintf(stderr, "Hint: %s\n", hint);
+}
+
 static void report_removed(control *c, const json_value *removed) {
         const json_value *users = document_first(removed, "users"), *roles = document_first(removed, "roles");
         for (const json_value *user = users; user != NULL; user = user->next)
@@ -19,8 +24,10 @@ static void report_removed(control *c, const json_value *removed) {
 void control_database_drop(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         (void) count;
-        if (!database_fetch(c, "DELETE", words[1], "", c->databases.with_owner ? "{\"with_owner\":true}" : "", &r) ||
-            !reply_needs_words(c, &r))
+        (void) database_fetch(c, "DELETE", words[1], "", c->databases.with_owner ? "{\"with_owner\":true}" : "", &r);
+        if (c->databases.with_owner)
+                hint_if_missing(c, &r, "if it is dropped, undrop it first, or use rqctl user drop and role drop");
+        if (r.root == NULL || !reply_needs_words(c, &r))
                 return;
         control_done(c, "Dropped the database %s. To restore it within 24 hours, run rqctl database undrop %s.",
                      words[1], words[1]);
@@ -56,8 +63,10 @@ void control_database_purge(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0}, delays = {0};
         const http_request request = { .method = "GET", .path = rq_bytes_text("status?key=store.erasure.delays") };
         (void) count;
-        if (!database_fetch(c, "POST", words[1], "/purge", NULL, &r))
+        if (!database_fetch(c, "POST", words[1], "/purge", NULL, &r)) {
+                hint_if_missing(c, &r, "a live database needs rqctl database drop first");
                 return;
+        }
         http_send(&c->s.http, &request, &delays.answer);
         const bool is_known = delays.answer.status == 200 && delays.answer.body.size > 0 &&
                               delays.answer.body.data[0] == '[' && reply_read(c, &request, &delays);

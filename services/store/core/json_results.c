@@ -214,15 +214,15 @@ void json_end(json_writer *w, const char *error) {
         put(w, w->options.typed ? "\n]" : "]");
         if (error == NULL)
                 return;
-        w->status.request_error = take_code(w);
+        const error_code code = w->status.request_error = take_code(w);
         put_member(w, "\"error\"", error);
         /* A disallowed pragma keeps the general code that version 0.3 gave it. */
-        const bool is_denial = w->status.request_error == ERROR_SQLITE_AUTH && strcmp(error, "disallowed pragma") != 0;
+        const bool is_denial = code == ERROR_SQLITE_READONLY ||
+                               (code == ERROR_SQLITE_AUTH && strcmp(error, "disallowed pragma") != 0);
         if (w->options.codes && w->options.typed)
-                put_member(w, "\"code\"", error_code_name(is_denial ? ERROR_SQLITE_AUTH : ERROR_SQLITE_ERROR));
+                put_member(w, "\"code\"", error_code_name(is_denial ? code : ERROR_SQLITE_ERROR));
         if (w->options.codes)
-                put_member(w, w->options.typed ? "\"extended_code\"" : "\"code\"",
-                           error_code_name(w->status.request_error));
+                put_member(w, w->options.typed ? "\"extended_code\"" : "\"code\"", error_code_name(code));
 }
 
 void json_put_session(json_writer *w, const char *notes) {

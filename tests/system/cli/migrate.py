@@ -129,6 +129,7 @@ def refused_files(c):
         o.migrate(1, "2.sql:2: " + message, {**first, "2.sql": f"SELECT 1;\n{text}".encode("latin1")}, name)
     for files, message in [({"01_b.sql": ""}, "the same number"), ({"R__v.sql": ""}, "repeatable"), ({"2_b.go": ""}, "only .sql"), ({"2_b/x.sql": ""}, "needs a file"),
                            ({"2.sql": "SELECT 1".encode("utf-16")}, "UTF-8"), ({"2.sql": "-- x\rDROP TABLE t"}, "end in CR"),
+                           ({"1_a_down.sql": ""}, "may revert"), ({"2_a_down.sql": "DROP TABLE t"}, "may revert"), ({"2.sql.txt": ""}, "must end in .sql"),
                            ({"2.sql": "-- migrate:down\n-- migrate:up"}, "must come before")]:
         o.migrate(1, message, {**first, **files}, name)
     o.migrate(1, "no numbered", {}, name)
@@ -156,6 +157,7 @@ def foreign_keys(c):
             ("NO ACTION", "PRAGMA defer_foreign_keys=ON; DELETE FROM parent; DROP TABLE IF EXISTS other", "1: a deferred foreign key"),
             ("NO ACTION", "PRAGMA defer_foreign_keys=ON; DROP TABLE parent; DROP TABLE child; CREATE TABLE child(p)", []),
             ("NO ACTION DEFERRABLE INITIALLY DEFERRED", "DROP TABLE parent; DROP TABLE child; CREATE TABLE child(p)", []),
+            ("CASCADE", f"{off}ALTER TABLE parent RENAME TO Old; CREATE TABLE parent(id PRIMARY KEY);\nDROP TABLE old", "3: a foreign key of child"),
             ("RESTRICT", REBUILD, "3: FOREIGN KEY"),
             ("CASCADE", f"{off}DELETE FROM parent;\nPRAGMA foreign_key_check(\"child\");", "3: foreign_key_check: a row of child refers"),
             ("NO ACTION DEFERRABLE INITIALLY DEFERRED", "DELETE FROM parent;\nDROP TABLE IF EXISTS other", "2: a deferred foreign key")]:

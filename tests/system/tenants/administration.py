@@ -65,10 +65,13 @@ def check_read_only(c, admin, who, name):
     keyed = {"/db/execute": [INSERT], "/db/load": INSERT.encode()}
     first = {path: who.json("POST", path, body, {"Idempotency-Key": path}) for path, body in keyed.items()}
     before, file = (who.request("GET", "/db/backup" + form).body for form in ("?fmt=sql", ""))
-    transaction = who.json("POST", "/db/tx", [INSERT])["transaction"]
+    transaction = who.json("POST", "/db/tx?concurrent", [INSERT])["transaction"]
+    baton = who.json("POST", "/v2/pipeline", {"requests": [{"type": "sequence", "sql": "BEGIN CONCURRENT;" + INSERT}]})["baton"]
     rqctl(c, admin, f"database read-only {name} on")
     response = who.request("POST", f"/db/tx/{transaction}/commit")
     c.check(b"is read-only" in response.body and b"SQLITE_READONLY" in response.body, f"an open transaction: {response.body}")
+    found = who.json("POST", "/v2/pipeline", {"baton": baton, "requests": [{"type": "execute", "stmt": {"sql": "COMMIT"}}]})["results"][0]
+    c.check(found["error"]["code"] == "SQLITE_READONLY", f"libSQL's commit: {found}")
     for sql in (INSERT, "UPDATE t SET v = 3", "DELETE FROM t RETURNING v", "DROP TABLE t", "DROP TABLE IF EXISTS t", "DROP TABLE IF EXISTS f",
                 "CREATE TABLE IF NOT EXISTS u AS SELECT 1", "CREATE INDEX IF NOT EXISTS i ON t(v)", "ALTER TABLE t ADD w", "ANALYZE",
                 "CREATE VIRTUAL TABLE IF NOT EXISTS g USING fts5(x)", "ALTER TABLE t ALTER COLUMN v TO v NOT NULL", "PRAGMA user_version = 7",
