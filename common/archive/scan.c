@@ -32,6 +32,16 @@ static rq_err fail_here(archive_scan *s) {
 
 static archive_database *current(const archive_scan *s) { return &s->content.databases[s->content.count - 1]; }
 
+/* The list doubles whenever its count is a power of two. */
+static bool reserve_one(archive *a) {
+        if ((a->count & (a->count - 1)) != 0)
+                return true;
+        archive_database *grown = reallocarray(a->databases, a->count > 0 ? 2 * a->count : 1, sizeof *grown);
+        if (grown != NULL)
+                a->databases = grown;
+        return grown != NULL;
+}
+
 /* The name becomes part of URLs and messages. */
 static rq_err add_database(archive_scan *s, const tar_header *header, uint64_t offset) {
         archive *a = &s->content;
@@ -45,9 +55,7 @@ static rq_err add_database(archive_scan *s, const tar_header *header, uint64_t o
         if (a->count == ARCHIVE_DATABASES_MAX ||
             (rq_table_get(&s->names, key) != NULL && archive_find(a, d.name) != NULL))
                 return fail_here(s);
-        if (a->databases == NULL)
-                a->databases = calloc(ARCHIVE_DATABASES_MAX, sizeof d);
-        if (a->databases == NULL || rq_table_put(&s->names, key, a->databases) < 0)
+        if (!reserve_one(a) || rq_table_put(&s->names, key, s) < 0)
                 return fail(s, RQ_ENOMEM, "out of memory");
         a->databases[a->count++] = d;
         return RQ_OK;
