@@ -253,8 +253,7 @@ def measure_fleet(args, nodes):
     for fleet in pair:
         fleet.drop_log()
     yield from compare_task("a new node's snapshot", Fleet.join)
-    for fleet in pair:
-        fleet.join()
+    yield from compare_task("a third node's, which follows a comparison", Fleet.join)
     yield compare_medians("failover", [[fleet.failover_seconds() for fleet in pair] for _ in range(7)], "s", 1.5)
 
 

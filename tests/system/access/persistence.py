@@ -160,6 +160,7 @@ def a_restore_takes_the_newest_catalog(c):
 def a_purged_database_gets_its_grants_back(c):
     admin = backed_up(c)
     admin.json("PUT", "/access")
+    admin.json("POST", "/access/import", {"format": 1, "roles": [{"name": f"r{i}"} for i in range(1001)], "users": [], "jwt_keys": []})  # beyond 0.5's limit
     admin.json("PUT", "/databases/shop")
     kept, revoked, shared, reused = (admin.member(name, grant("select", "shop")) for name in ("kept", "revoked", "shared", "reused"))
     point = admin.within("shop").sql("CREATE TABLE t(x)", params="raft_index")["raft_index"]
