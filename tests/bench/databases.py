@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Named databases against their targets. Takes about 45 minutes, and 6 GB of disk. Exits with 1 if a target is missed.
+"""Named databases against their targets. Takes about 50 minutes, and 6 GB of disk. Exits with 1 if a target is missed.
 
 costs.py checks the remaining target: the instruction budgets of the default database.
 """
