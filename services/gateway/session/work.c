@@ -109,7 +109,7 @@ static void respond(session_work *w, session_action action, const call_result *d
                         w->reason = reason_of_result(done->fields.error, done->document, rq_buf_bytes(&w->statements));
         }
         if (result.refusal != NULL || (action == DO_REPORT && done->fields.error != ERROR_NONE))
-                tally_failure(w->client, done->fields.error);
+                tally_failure(w->client, result.refusal != NULL ? result.error : done->fields.error);
         w->protocol->on_result(w, &result);
 }
 
