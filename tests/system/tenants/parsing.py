@@ -270,7 +270,7 @@ def an_import_is_refused_while_it_arrives(c):
         with contextlib.closing(admin.node.client()) as client:
             response = client.raw((head + '{"format":1,"users":[' + items).encode(), time.monotonic() + 60)
         c.check(response.status == 400 and b"at most 100000 operations" in response.body, "%d %s" % (response.status, response.body))
-    document = {"format": 1, "jwt_keys": [], "roles": [], "users": [{"name": "u%d" % i, "roles": []} for i in range(10_001)]}
+    document = {"format": 1, "jwt_keys": [], "roles": [], "users": [{"name": "u%d" % i, "roles": []} for i in range(40_001)]}
     c.check(admin.request("POST", "/access/import", document).status == 409, "one user too many")
     document["users"].pop()
     key = {"Idempotency-Key": "k"}
