@@ -210,9 +210,13 @@ def version_0_5_refuses_the_switch_and_shares_archives(c: cases.Case) -> None:
     wait_for("feature level 6", 60, lambda: state_of(new)["feature_level"] == 6)
     made(new, "shop", concurrent=False)
     for method, path, body in (("PUT", "/databases/fast", {"concurrent": True}), ("PUT", "/db/concurrent", None),
-                               ("POST", "/databases/shop/fork/fast", {"concurrent": True})):
+                               ("POST", "/databases/shop/fork/fast", {"concurrent": True}), ("PUT", "/db/read-only", None),
+                               ("DELETE", "/databases/shop", {"with_owner": True})):
         response = Base(new).ask(method, path, body)
         c.check(refusal(response) == (409, "UPGRADE_PENDING") and b"feature level 7" in response.body, f"{path}: {response.body}")
+    for method, path in (("GET", "/usage"), ("POST", "/databases/shop/db/restore?as_of=-1s"), ("GET", "/changes?once")):
+        c.check((found := refusal(Base(new).ask(method, path)))[1] == "UPGRADE_PENDING", f"{path}: {found}")
+    c.check({"cause": "upgrade"} in Base(new).json("GET", "/status?key=store.erasure.delays"), "a purge would not erase the log")
     source.wait_ready()
     made(source, "blog")
     path = os.path.join(source.work_dir, "all.tar")
