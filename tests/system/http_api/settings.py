@@ -216,7 +216,7 @@ def version_0_5_refuses_the_switch_and_shares_archives(c: cases.Case) -> None:
         c.check(refusal(response) == (409, "UPGRADE_PENDING") and b"feature level 7" in response.body, f"{path}: {response.body}")
     for method, path in (("GET", "/usage"), ("POST", "/databases/shop/db/restore?as_of=-1s"), ("GET", "/changes?once")):
         c.check((found := refusal(Base(new).ask(method, path)))[1] == "UPGRADE_PENDING", f"{path}: {found}")
-    c.check({"cause": "upgrade"} in Base(new).json("GET", "/status?key=store.erasure.delays"), "a purge would not erase the log")
+    c.check({"cause": "upgrade"} in Base(new).json("GET", "/status?key=store.erasure")["delays"], "a purge would not erase the log")
     source.wait_ready()
     made(source, "blog")
     path = os.path.join(source.work_dir, "all.tar")
