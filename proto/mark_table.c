@@ -116,7 +116,8 @@ static mark_row *insert_row(mark_table *t, uint64_t database) {
         mark_row row = { .database = database };
         if (t->count == MARK_TABLE_ROWS_MAX)
                 evict(t);
-        mark_row *rows = reallocarray(t->rows, t->count + 1, sizeof *rows);
+        enum { GROWTH = 128 }; /* the array has space up to the next multiple of this */
+        mark_row *rows = t->count % GROWTH == 0 ? reallocarray(t->rows, t->count + GROWTH, sizeof *rows) : t->rows;
         if (rows == NULL)
                 return NULL;
         t->rows = rows;
