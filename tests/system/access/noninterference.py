@@ -14,6 +14,7 @@ import os
 import random
 import re
 import sys
+import time
 import types
 import urllib.parse
 import urllib.request
@@ -64,7 +65,8 @@ SCRIPTS = [["CREATE TEMP VIEW x AS SELECT * FROM {t}", "SELECT * FROM x", "DROP 
            ["CREATE VIRTUAL TABLE temp.x USING fts5vocab(main, words, row)", "SELECT * FROM x", "DROP TABLE x"]]
 # What differs between any two clusters: names of transactions and streams, times, and log positions.
 VOLATILE = re.compile(rb'127\.0\.0\.1:\d+|"time":[\d.e-]+,"time_s":"[^"]*"|"(baton|transaction|session|base_url|replication_index|query_duration_ms|timestamp|index|next|created|database_id|id)": ?("[^"]{12,}"|"\d+"|[\d.e-]{7,})'
-                      rb'|"(index|next|query_duration_ms|sequence_number|last_index|replication_index)": ?"?[\d.e-]+"?')
+                      rb'|"(index|next|query_duration_ms|sequence_number|last_index|replication_index)": ?"?[\d.e-]+"?'
+                      rb'|"since":"[\d-]{10}T[\d:]{8}Z"')
 
 
 class World:
@@ -203,7 +205,9 @@ def draw(chance):
 def differences(c, database, grants, steps, first_table="mine"):
     """Yields each request whose responses differ. Afterwards checks that the user had some access on every SQL route."""
     chance, served = random.Random(c.args.seed), collections.Counter()
-    worlds = [World(c, database, random.Random(c.args.seed * 2 + n), database, grants) for n in range(2)]
+    worlds = [World(c, database, random.Random(c.args.seed * 2), database, grants)]
+    time.sleep(1)   # The worlds share no time of creation, so one that VOLATILE lacks fails every run.
+    worlds.append(World(c, database, random.Random(c.args.seed * 2 + 1), database, grants))
     fixed = [(name, route, ["SELECT * FROM " + first_table], proxied) for name, route in (SQL_ROUTES | OTHER_ROUTES).items() for proxied in (False, True)]
     for name, route, statements, proxied in fixed + [draw(chance) for _ in range(steps)]:
         if name in SQL_ROUTES and chance.random() < 0.06:
@@ -213,11 +217,11 @@ def differences(c, database, grants, steps, first_table="mine"):
                           for r in route(world.user.on(world.proxy) if proxied else world.user, statements, world)] for world in worlds)
         served[name, proxied] += all(status == 200 and b"SQLITE_AUTH" not in body for status, _, body in first)
         if first != second:
-            yield "%s%s %s:\n%.600s\n%.600s" % (name, " through the proxy" * proxied, statements, first, second)
+            yield "%s%s %s: %.600s, but %.600s" % (name, " through the proxy" * proxied, statements, first, second)
     first, second = (world.changes() for world in worlds)
     c.check(len(first) > 3, "the user's changes: %s" % first)
     if first != second:
-        yield "/db/changes:\n%.600s" % (next(pair for pair in itertools.zip_longest(first, second) if pair[0] != pair[1]),)
+        yield "/db/changes: %.600s" % (next(pair for pair in itertools.zip_longest(first, second) if pair[0] != pair[1]),)
     unserved = [name for name in [*SQL_ROUTES, "/databases"] if name != "as_of" and not (served[name, False] and served[name, True])]
     c.check(not unserved, "routes that never served the user: %s" % unserved)
 
@@ -225,7 +229,7 @@ def differences(c, database, grants, steps, first_table="mine"):
 def check_hidden(c, database):
     grants = [grant("select,insert,update,delete", database, "mine"), grant("select", database, "my_view"), grant("select", database, "my_words")]
     found = list(differences(c, database, grants, c.args.steps))
-    c.check(not found, "%d responses depend on hidden rows:\n%s" % (len(found), "\n".join(found[:8])))
+    c.check(not found, "%d responses depend on hidden rows: %s" % (len(found), "\n".join(found[:8])))
 
 
 def hidden_rows_of_the_default_database(c):
