@@ -39,6 +39,7 @@ struct peer_transport {
         bool known;                 /* dialled, or accepted from where members are */
         bool waits_for_step;        /* counted in known_waiting */
         bool strange;               /* counted in strange_count */
+        bool hung_up;               /* the other side has closed: the next step of the handshake is the last */
         size_t wanted, ahead;
         /* TLS only. */
         SSL *ssl;
@@ -248,7 +249,9 @@ static void step_handshake(peer_transport *t) {
                 fail_tls(t);
                 return;
         }
-        if (push_cipher(t) < 0) {
+        if (t->hung_up) {
+                fail(t, RQ_OK, NULL);
+        } else if (push_cipher(t) < 0) {
                 fail(t, RQ_ENOMEM, NULL);
         } else if (ok == 1) {
                 become_open(t);
@@ -355,11 +358,19 @@ static void on_written(struct bufferevent *bev, void *arg) {
                 t->handlers->on_drained(t->owner);
 }
 
+/* Whether the client's reply to this node's certificate still waits for its step. It may be an alert with a reason. */
+static bool has_unread_reply(const peer_transport *t) {
+        return t->state == HANDSHAKING && !t->dialled && !SSL_in_before(t->ssl) &&
+               evbuffer_get_length(raw_input(t)) > 0;
+}
+
 static void on_event(struct bufferevent *bev, short what, void *arg) {
         peer_transport *t = arg;
         (void) bev;
         const char *problem = t->state == HANDSHAKING ? "it closed the connection during the TLS handshake" : NULL;
-        if ((what & BEV_EVENT_EOF) != 0)
+        if (has_unread_reply(t))
+                t->hung_up = true;
+        else if ((what & BEV_EVENT_EOF) != 0)
                 fail(t, RQ_OK, problem);
         else if ((what & (BEV_EVENT_ERROR | BEV_EVENT_TIMEOUT)) != 0)
                 fail(t, RQ_EPIPE, problem);

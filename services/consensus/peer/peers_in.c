@@ -533,20 +533,18 @@ static void log_end(const inbound *in, rq_err reason) {
         if (hello == NULL && reason != RQ_ECANCELED) {
                 const char *problem = peer_link_problem(in->link);
                 p->stats.refused_count++;
-                if (problem[0] != '\0') {
+                if (reason == RQ_OK || reason == RQ_EPIPE) { /* a port check, or a node that no longer needs it */
+                        rq_log_write(LOG_DEBUG, fields, "Closed a connection from %s that said nothing",
+                                     peer_link_address(in->link));
+                } else if (problem[0] != '\0') {
                         if (rq_log_allowed(&p->limit_tls, &more))
                                 rq_log_write(LOG_WARNING, fields, "Refused the connection from %s: %s (%u more)",
                                              peer_link_address(in->link), problem, more);
-                        return;
-                }
-                if (reason == RQ_OK ||
-                    reason == RQ_EPIPE) /* a check of the port, or a node that was stopped just then */
-                        rq_log_write(LOG_DEBUG, fields, "Closed a connection from %s that said nothing",
-                                     peer_link_address(in->link));
-                else if (rq_log_allowed(&p->limit_garbage, &more))
+                } else if (rq_log_allowed(&p->limit_garbage, &more)) {
                         rq_log_write(LOG_WARNING, fields,
                                      "Closed a connection from %s, which is not a compatible rq node: %s (%u more)",
                                      peer_link_address(in->link), rq_err_text(reason), more);
+                }
                 return;
         }
         if (reason == RQ_OK || reason == RQ_EPIPE || reason == RQ_ECANCELED || reason == RQ_EACCES) {

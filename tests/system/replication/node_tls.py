@@ -4,10 +4,13 @@ clusters form with them, change over to them and to new ones while clients write
 has none. Words on both sides, and exit codes of what can't be.
 """
 
+import contextlib
 import os
 import re
 import shutil
 import signal
+import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -17,7 +20,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import Cluster, Refused, ask, execute, led, query, signal_all, wait_for
-from rqnode import TIMED, HttpFailure, NodeError, free_port
+from rqnode import HANG, TIMED, HttpFailure, NodeError, free_port
 
 import json
 
@@ -285,6 +288,28 @@ def refuses_who_does_not_belong(c):
     wait_links(cluster, True)
 
 
+def an_abandoned_handshake_is_no_refusal(c):
+    """A node closes its connections to the addresses of -join once it knows the leader, even during their handshakes."""
+    make_certificates(c.folder)
+    node = c.node("n1", *c.flags(1))
+    node.wait_ready()
+    distrustful, hello = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        distrustful.wrap_bio(ssl.MemoryBIO(), hello, server_hostname=NAME).do_handshake()
+    with socket.create_connection((node.host, node.raft_port), HANG) as raw:
+        raw.sendall(hello.read())
+        c.need(raw.recv(1) == b"\x16", "the node has not begun the handshake")
+        raw.shutdown(socket.SHUT_WR)
+        while raw.recv(65536):
+            pass
+    # This one closes right after its alert, while the node still pauses between two steps of the handshake.
+    with socket.create_connection((node.host, node.raft_port), HANG) as raw, contextlib.suppress(ssl.SSLCertVerificationError):
+        distrustful.wrap_socket(raw, server_hostname=NAME)
+    c.log_says(node, "warning: Refused the connection")
+    warnings = re.findall("warning: .*connection from.*", node.log())
+    c.check(len(warnings) == 1 and "unknown CA" in warnings[0], "only the rejected certificate should warn: %s" % warnings)
+
+
 def tells_what_is_wrong_with_the_configuration(c):
     make_certificates(c.folder)
     with open(c.path("pass-key.pem"), "wb") as f:
@@ -332,7 +357,7 @@ def tells_http_ports_from_raft_ports(c):
 
 
 TESTS = (forms_as_documented, changes_over_while_clients_write, takes_new_certificates_while_clients_write, refuses_who_does_not_belong,
-         tells_what_is_wrong_with_the_configuration, tells_http_ports_from_raft_ports)
+         an_abandoned_handshake_is_no_refusal, tells_what_is_wrong_with_the_configuration, tells_http_ports_from_raft_ports)
 
 
 if __name__ == "__main__":
