@@ -1,5 +1,7 @@
 #include "auth/access_copy.h"
 
+#include <stdio.h>
+
 #include "access_delta.h"
 #include "base/cleanup.h"
 
@@ -20,11 +22,21 @@ copy_state access_copy_state(const access_copy *copy, uint64_t now_us) {
         return access_copy_index(copy) != copy->announced_index ? COPY_LOADING : COPY_CURRENT;
 }
 
-void access_copy_announce(access_copy *copy, uint64_t index, bool is_enabled, bool is_damaged) {
+static void set_announced(access_copy *copy, uint64_t index, bool is_enabled) {
         copy->is_known = true;
         copy->is_enabled = is_enabled;
-        copy->is_damaged = is_damaged;
         copy->announced_index = index;
+}
+
+void access_copy_announce(access_copy *copy, const Rq__AccessState *state) {
+        copy->is_damaged = state->damaged;
+        if (state->damaged)
+                (void) snprintf(copy->damage, sizeof copy->damage,
+                                "a service of this node is not available, nothing was done: %s", state->damage);
+        copy->is_store_behind =
+                (state->catching_up || state->damaged) && copy->is_enabled && state->index < copy->announced_index;
+        if (!copy->is_store_behind)
+                set_announced(copy, state->index, state->enabled);
 }
 
 static rq_err update(access_copy *copy, const Rq__Catalog *m) {
@@ -46,7 +58,7 @@ rq_err access_copy_take(access_copy *copy, rq_bytes result, bool is_latest) {
         const uint64_t index = m->access_index, own = access_copy_index(copy);
         const bool is_omitted = m->access == NULL && m->access_delta == NULL && index != 0;
         if (index == own || (index < own && !is_latest) || is_omitted ||
-            (copy->is_damaged && access_copy_is_ahead_of(copy, index)))
+            (copy->is_store_behind && index < copy->announced_index))
                 return RQ_OK;
         const rq_err r = update(copy, m);
         copy->takes_delta = r >= 0;
@@ -55,7 +67,7 @@ rq_err access_copy_take(access_copy *copy, rq_bytes result, bool is_latest) {
         copy->catalog = access_catalog_content(copy->owner);
         copy->generation++;
         if (is_latest || index > copy->announced_index) /* a result may overtake the announcement */
-                access_copy_announce(copy, index, copy->catalog != NULL && copy->catalog->enabled, copy->is_damaged);
+                set_announced(copy, index, copy->catalog != NULL && copy->catalog->enabled);
         return RQ_OK;
 }
 

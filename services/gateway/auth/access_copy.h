@@ -11,7 +11,7 @@ typedef enum copy_state {
         COPY_CURRENT,
         COPY_LOADING, /* the store has announced a catalog that is not here yet */
         COPY_STALE,   /* no leader has confirmed it within -access-staleness */
-        COPY_DAMAGED, /* the store serves nothing: its data is being replaced or replayed, or is another cluster's */
+        COPY_DAMAGED, /* the store serves nothing: its data is being replaced, or is another cluster's */
 } copy_state;
 
 typedef struct access_copy {
@@ -27,6 +27,7 @@ typedef struct access_copy {
 
         /* The store's last word. */
         bool is_known, is_enabled, is_damaged;
+        bool is_store_behind;    /* it has less than it had announced, which still counts */
         uint64_t announced_index;
         char damage[256];        /* with is_damaged: the text of a refusal */
 
@@ -56,13 +57,9 @@ static inline uint64_t access_copy_enforced_index(const access_copy *copy) {
 
 copy_state access_copy_state(const access_copy *copy, uint64_t now_us);
 
-/* Whether a store with this index has less than it had announced before, as after it was emptied for a repair. */
-static inline bool access_copy_is_ahead_of(const access_copy *copy, uint64_t index) {
-        return copy->is_enabled && index < copy->announced_index;
-}
-
-/* IPC_ACCESS_STATE has come. */
-void access_copy_announce(access_copy *copy, uint64_t index, bool is_enabled, bool is_damaged);
+/* IPC_ACCESS_STATE has come. A store that replays its log, or is being repaired, never takes the copy back: its older
+ * catalog would revive revoked tokens, and revoke valid ones along with their acknowledged queued writes. */
+void access_copy_announce(access_copy *copy, const Rq__AccessState *state);
 
 /* Takes the result of a CatalogQuery. is_latest: nothing was announced since the query was sent, so the result counts
  * even if its index is lower than the copy's, as after a forced recovery. A change raises the generation.

@@ -216,25 +216,14 @@ void access_refresh_on_node_state(gateway *gw) {
                 want_unless_running(&gw->access_refresher->linearizable);
 }
 
-static void take_state(gateway *gw, uint64_t index, bool is_enabled, bool is_damaged) {
+void access_refresh_on_state(gateway *gw, const Rq__AccessState *state) {
+        access_copy *copy = &gw->access_copy;
         gw->access_refresher->announcements++;
-        access_copy_announce(&gw->access_copy, index, is_enabled, is_damaged);
-        if (is_enabled && index != access_copy_index(&gw->access_copy))
+        access_copy_announce(copy, state);
+        if (copy->is_enabled && copy->announced_index != access_copy_index(copy))
                 (void) want(&gw->access_refresher->local);
         access_refresh_on_node_state(gw);
         apply_change(gw);
-}
-
-void access_refresh_on_state(gateway *gw, const Rq__AccessState *state) {
-        access_copy *copy = &gw->access_copy;
-        (void) snprintf(copy->damage, sizeof copy->damage,
-                        "a service of this node is not available, nothing was done: %s",
-                        state->damaged ? state->damage : "rq-store has yet to catch up with the users in the log");
-        /* Its older catalog would revoke valid tokens, and with them queued writes that were acknowledged. */
-        if ((state->catching_up || state->damaged) && access_copy_is_ahead_of(copy, state->index))
-                take_state(gw, copy->announced_index, true, true);
-        else
-                take_state(gw, state->index, state->enabled, state->damaged);
 }
 
 /* An older store announces nothing, and has no access catalog, so the waits for it end here. */
@@ -243,7 +232,7 @@ void access_refresh_on_store_up(gateway *gw, const ipc_link *link) {
         if (!is_older(link) || gw->access_copy.is_known)
                 return;
         gw->access_copy.was_confirmed = true;
-        take_state(gw, 0, false, false);
+        access_refresh_on_state(gw, &(Rq__AccessState) RQ__ACCESS_STATE__INIT);
         const uint64_t checks[] = { all->local.running, all->local.next };
         for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
                 if (checks[i] != 0)

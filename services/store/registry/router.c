@@ -20,7 +20,6 @@
 enum {
         HISTORY_FIELD = 25,
         SAVE_BYTES    = 4 * 1024 * 1024, /* of records between two attempts to raise the floor, at most */
-        SMALL_CATALOG = 256,             /* databases, users and tokens */
         SAVED_PER_TICK = 2000,           /* databases: a larger catalog is saved less often */
 };
 
@@ -260,16 +259,6 @@ static record_header stamped(const router *r, const record_header *header) {
         return copy;
 }
 
-/* A store that restarts without the last addition makes its gateway refuse all users until it has caught up. Saving
- * each addition at once avoids that, but costs as much as the catalog is large. */
-static bool must_save_access(const database_catalog *c, uint64_t index) {
-        if (access_catalog_index(c->access) != index)
-                return false;
-        const Rq__AccessCatalog *access = access_catalog_content(c->access);
-        return access_catalog_altered_index(c->access) == index ||
-               c->count + access->n_users + access->n_tokens <= SMALL_CATALOG;
-}
-
 static rq_err route_change(router *r, const record_header *record, rq_bytes body) {
         const record_header copy = stamped(r, record), *header = &copy;
         const size_t count = r->catalog.count;
@@ -286,8 +275,8 @@ static rq_err route_change(router *r, const record_header *record, rq_bytes body
         if (e >= 0 && record_clock_set_from_us(record) != 0)
                 log_step(record_clock_set_from_us(record), record->clock_us);
         /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation, a
-         * switch or a jump. */
-        if (r->catalog.count < count || must_save_access(&r->catalog, header->index) ||
+         * switch or a jump. Additions can wait for the next checkpoint. */
+        if (r->catalog.count < count || access_catalog_altered_index(r->catalog.access) == header->index ||
             record_clock_set_from_us(record) != 0 ||
             (r->catalog.switches_hash != switches_hash && r->catalog.count == count))
                 r->wanted_floor = header->index;

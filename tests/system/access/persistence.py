@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -17,10 +18,11 @@ import database_sockets as sockets
 from access import harness
 from access.harness import grant
 from backup import moments
-from cluster_nodes import PATIENT, Cluster, state_of, wait_for
+from cluster_nodes import PATIENT, Cluster, processes, signal_all, state_of, wait_for
 from replication import snapshots
 from replication.database_snapshots import SEEDED
 from replication.upgrade import RELEASED, build_released
+from session.hrana_socket import OPEN, Socket
 
 LONG = 120.0
 SMALL_LOG = ("-raft-log-keep-size", "65536", "-raft-snap", "5", "-raft-snap-int", "100ms")
@@ -410,6 +412,23 @@ def an_older_node_never_serves_protected_data(c):
     check_node(c, member, kept, revoked)
 
 
+def a_socket_outlives_a_store_that_replays_its_user(c):
+    admin = harness.started(c, 2, flags=["-raft-snap-int", "1h", "-access-staleness", "10m"])
+    token = admin.json("PUT", "/databases/shop", {"owner": "shop"})["owner"]["token"]
+    owner = admin.using(harness.bearer(token)).within("shop")
+    owner.sql("CREATE TABLE t(x)")
+    socket = Socket(admin.node, timeout=LONG, path="/databases/shop/")
+    socket.hello(token)
+    socket.ask(OPEN)
+    admin.nodes[1].kill_tree()    # without a majority, the replay cannot begin
+    signal_all(processes(admin.node, "rq-consensus") + processes(admin.node, "rq-store"), signal.SIGKILL)
+    wait_for("the new store", LONG, lambda: admin.rows("SELECT 1", "level=none"))
+    admin.nodes[1].start()
+    c.check(status_of(owner) == 200, "the token is never refused")
+    found = socket.ask({"type": "execute", "stream_id": 1, "stmt": {"sql": "SELECT 7"}})[0]
+    c.check(found["result"]["rows"] == [[{"type": "integer", "value": "7"}]], f"its WebSocket stays open: {found}")
+
+
 def why_not(test):
     if test.__name__.startswith("an_older") and build_released(RELEASED["0.4"]) is None:
         return "this clone lacks the commit of version 0.4"
@@ -418,7 +437,7 @@ def why_not(test):
 
 TESTS = [the_catalog_survives_kills_snapshots_damage_and_recovery, a_restore_takes_the_newest_catalog, a_purged_database_gets_its_grants_back,
          no_download_has_a_hash, an_archive_moves_users_to_a_new_cluster, automatic_full_backups_have_the_users,
-         an_archive_of_a_past_state_has_the_newest_users, a_load_names_databases_with_new_grants,
+         an_archive_of_a_past_state_has_the_newest_users, a_load_names_databases_with_new_grants, a_socket_outlives_a_store_that_replays_its_user,
          an_older_member_prevents_enabling, an_older_node_never_serves_protected_data]
 
 if __name__ == "__main__":

@@ -85,20 +85,34 @@ static int tear_down(void **state) {
 static void test_the_copy_fails_closed(void **state) {
         bench *b = *state;
         assert_int_equal(access_copy_state(&b->copy, 0), COPY_UNKNOWN);
-        access_copy_announce(&b->copy, 0, false, false);
+        access_copy_announce(&b->copy, &(Rq__AccessState) { .index = 0 });
         assert_int_equal(access_copy_state(&b->copy, 0), COPY_OFF);
-        access_copy_announce(&b->copy, 5, true, false);
+        access_copy_announce(&b->copy, &(Rq__AccessState) { .index = 5, .enabled = true });
         change(b, 5, PRIVILEGE_SELECT);
         assert_int_equal(access_copy_state(&b->copy, 1), COPY_STALE);
         access_copy_confirm(&b->copy, SECOND_US);
         assert_int_equal(access_copy_state(&b->copy, 11 * SECOND_US - 1), COPY_CURRENT);
         assert_int_equal(access_copy_state(&b->copy, 11 * SECOND_US), COPY_STALE);
-        access_copy_announce(&b->copy, 6, true, false);
+        access_copy_announce(&b->copy, &(Rq__AccessState) { .index = 6, .enabled = true });
         assert_int_equal(access_copy_state(&b->copy, SECOND_US), COPY_LOADING);
         assert_int_equal(access_copy_enforced_index(&b->copy), 5);
-        access_copy_announce(&b->copy, 0, false, true);
+        access_copy_announce(&b->copy, &(Rq__AccessState) { .damaged = true, .damage = (char[]) { "lost" } });
         assert_int_equal(access_copy_state(&b->copy, SECOND_US), COPY_DAMAGED);
         assert_false(access_copy_is_off(&b->copy));
+}
+
+static void test_a_replay_does_not_take_the_copy_back(void **state) {
+        bench *b = *state;
+        change(b, 6, 0);
+        access_copy_confirm(&b->copy, 0);
+        access_copy_announce(&b->copy, &(Rq__AccessState) { .catching_up = true });
+        assert_int_equal(access_copy_take(&b->copy, catalog_at(b, 5, PRIVILEGE_SELECT), true), RQ_OK);
+        assert_int_equal(b->copy.catalog->n_tokens, 0);
+        assert_int_equal(access_copy_state(&b->copy, SECOND_US), COPY_CURRENT);
+        assert_int_equal(access_copy_state(&b->copy, 10 * SECOND_US), COPY_STALE);
+        access_copy_announce(&b->copy, &(Rq__AccessState) { .index = 5, .enabled = true }); /* the log ends there */
+        change(b, 5, PRIVILEGE_SELECT);
+        assert_int_equal(b->copy.catalog->n_tokens, 1);
 }
 
 static void test_a_late_result_does_not_revive_a_token(void **state) {
@@ -161,6 +175,7 @@ static void test_the_caches_are_bounded(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_the_copy_fails_closed, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_replay_does_not_take_the_copy_back, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_late_result_does_not_revive_a_token, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_rights_follow_the_catalog, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_the_caches_are_bounded, set_up, tear_down),
