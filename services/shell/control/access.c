@@ -7,18 +7,8 @@ const char *control_misused_access_option(const control *c, control_run run) {
         const bool grants = run == control_grant || run == control_revoke;
         if (a->load_mode != NULL && strcmp(a->load_mode, "replace") != 0 && strcmp(a->load_mode, "skip") != 0)
                 return "--access must be replace or skip";
-        if (a->owner != NULL && run != control_database_create)
-                return "--owner applies only to database create";
         if (a->expires != NULL && run != control_token_create && a->owner == NULL)
                 return "--expires applies only to token create, and to database create with --owner";
-        if (a->comment != NULL && run != control_token_create)
-                return "--comment applies only to token create";
-        if (a->roles != NULL && run != control_user_create && run != control_key_add)
-                return "--role applies only to user create and jwt-key add";
-        if (a->claims != NULL && run != control_key_add)
-                return "--claims applies only to jwt-key add";
-        if (a->no_password && run != control_user_create && run != control_user_password)
-                return "--no-password applies only to user create and user password";
         if (c->tables != NULL && (a->owner != NULL || a->roles != NULL || a->expires != NULL))
                 return "--table applies only to grant, revoke and undo";
         if (a->repeats_list && (grants || a->roles != NULL))

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/duration.h"
 #include "commands.h"
@@ -15,12 +16,14 @@
 #include "show/text.h"
 #include "suggestion.h"
 
-enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130, YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH,
-       READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE, STRICT, ALL,
-       LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT, FORCE, WITH_OWNER,
-       ONCE, REPLACE, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID,
-       ROLE, CLAIMS, EXPIRES, COMMENT, OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS,
-       SETTING /* plus a setting_id */ };
+enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130 };
+
+/* A task refuses the options of other tasks, from FIRST_CHECKED on. Released versions ignore the earlier ones. */
+enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE,
+       ONCE, REPLACE,
+       FIRST_CHECKED, STRICT = FIRST_CHECKED, ALL, LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT,
+       FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
+       OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, SETTING /* plus a setting_id */ };
 
 typedef struct control_task {
         const char *name;       /* one word, or two */
@@ -288,11 +291,23 @@ static void print_general_options(bool has_json, bool asks) {
         text_put_entry(stdout, "  -h, --help", "print this help");
 }
 
-static void print_option_heading(const char *const tasks[static OPTION_TASKS_MAX]) {
-        (void) printf("\nOptions for %s", tasks[0]);
+enum { MESSAGE_BYTES = 160 };
+
+/* Returns the prefix, followed by the tasks of a row as "a, b and c". */
+static const char *with_tasks(const char *prefix, size_t row, char text[static MESSAGE_BYTES]) {
+        const char *const *tasks = options[row].tasks;
+        (void) snprintf(text, MESSAGE_BYTES, "%s %s", prefix, tasks[0]);
         for (size_t i = 1; i < OPTION_TASKS_MAX && tasks[i] != NULL; i++)
-                (void) printf("%s%s", i + 1 < OPTION_TASKS_MAX && tasks[i + 1] != NULL ? ", " : " and ", tasks[i]);
-        (void) puts(":");
+                (void) snprintf(text + strlen(text), MESSAGE_BYTES - strlen(text), "%s%s",
+                                i + 1 < OPTION_TASKS_MAX && tasks[i + 1] != NULL ? ", " : " and ", tasks[i]);
+        return text;
+}
+
+static bool is_option_of(size_t row, const control_task *task) {
+        for (size_t i = 0; i < OPTION_TASKS_MAX; i++)
+                if (is_same(task->name, options[row].tasks[i]))
+                        return true;
+        return false;
 }
 
 static void print_help(void) {
@@ -315,7 +330,7 @@ static void print_help(void) {
                 const char *const *tasks = options[i].tasks;
                 if (i == 0 || !is_same(tasks[0], options[i - 1].tasks[0]) ||
                     !is_same(tasks[1], options[i - 1].tasks[1]))
-                        print_option_heading(tasks);
+                        (void) printf("\n%s:\n", with_tasks("Options for", i, (char[MESSAGE_BYTES]) {0}));
                 if (!is_repeated(i))
                         print_option(options[i].name, options[i].help);
         }
@@ -347,9 +362,8 @@ static void print_help_of(const control_task *task) {
         (void) printf("Usage: rqctl [options] %s %s\n\n%c%s.\n\nOptions:\n", task->name, task->arguments,
                       toupper((unsigned char) help[0]), help + 1);
         for (size_t i = 0; i < OPTION_COUNT; i++)
-                for (size_t k = 0; k < OPTION_TASKS_MAX; k++)
-                        if (is_same(task->name, options[i].tasks[k]))
-                                print_option(options[i].name, options[i].help);
+                if (is_option_of(i, task))
+                        print_option(options[i].name, options[i].help);
         if (takes_database(task))
                 print_option("--database NAME", "use this database");
         print_general_options(task->no_json == NULL,
@@ -482,8 +496,14 @@ static rq_err take_migrate_mode(control *c, migrate_mode mode) {
         return RQ_OK;
 }
 
+static uint64_t checked_bit(int flag) {
+        _Static_assert(SETTING + DB_SETTING_COUNT - FIRST_CHECKED <= 64, "each has a bit");
+        return flag >= FIRST_CHECKED ? UINT64_C(1) << (flag - FIRST_CHECKED) : 0;
+}
+
 static rq_err take(void *arg, int flag) {
         control *c = arg;
+        c->checked_options |= checked_bit(flag);
         switch (flag) {
         case 'j': c->s.style.form = ROWS_JSON; return RQ_OK;
         case WATCH: c->watch = true; return RQ_OK;
@@ -640,65 +660,43 @@ static bool agreed(const control *c, const control_task *task, const char *argum
         return question != NULL && control_agreed(c, task->name, question);
 }
 
-static bool is_chosen(const restore_choice *r) {
-        return r->to_time != NULL || r->to_index != NULL || r->object != NULL || r->extensions != NULL || r->latest ||
-               r->list || r->cluster != NULL;
+static size_t row_of(const struct option *flag) {
+        for (size_t row = 0;; row++) {
+                rq_assert(row < OPTION_COUNT);
+                const char *name = options[row].name + strlen("--");
+                if (rq_bytes_equal(rq_bytes_of(name, strcspn(name, " ")), rq_bytes_text(flag->name)))
+                        return row;
+        }
 }
 
-enum { MESSAGE_BYTES = 96 };
+/* Returns the message for an option of another task, or NULL. */
+static const char *misplaced_option(const control *c, const control_task *task, char text[static MESSAGE_BYTES]) {
+        char prefix[48];
+        for (const struct option *flag = flags; flag->name != NULL; flag++) {
+                if ((c->checked_options & checked_bit(flag->val)) == 0 || is_option_of(row_of(flag), task))
+                        continue;
+                (void) snprintf(prefix, sizeof prefix, "--%s applies only to", flag->name);
+                return with_tasks(prefix, row_of(flag), text);
+        }
+        return NULL;
+}
 
-/* Returns the message for an option that the task would ignore, or NULL. */
-static const char *misplaced_option(const control *c, const control_task *task, char room[static MESSAGE_BYTES]) {
-        const bool forks = task->run == control_database_fork, creates = task->run == control_database_create,
-                   restores = task->run == control_database_restore;
-        if (c->all && task->run_all == NULL)
-                return "--all applies only to backup, load and restore";
-        if (c->access.load_mode != NULL && (!c->all || task->run_all != control_load_all))
+/* Returns the message for options that are missing or don't fit together, or NULL. */
+static const char *conflicting_options(const control *c, const control_task *task) {
+        if (c->access.load_mode != NULL && !c->all)
                 return "--access applies only to load --all";
         if (c->all && c->as_of != NULL)
                 return "--all takes no --as-of. For a past state of all databases, use rqctl restore --all --to FILE";
         if (c->all && c->s.http.database.name[0] != '\0' && !c->s.database_is_implied)
                 return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME";
-        if (c->as_of != NULL && task->shell != command_backup && task->shell != command_dump && !forks && !restores)
-                return "--as-of applies only to backup and dump, and to database fork and database restore";
-        if (c->as_of == NULL && restores)
+        if (c->as_of == NULL && task->run == control_database_restore)
                 return "database restore needs --as-of, such as --as-of -1h. For a dropped one, use database undrop";
-        if (c->databases.force && !restores)
-                return "--force applies only to database restore";
-        if (c->databases.sort != NULL && task->run != control_database_usage)
-                return "--sort applies only to database usage";
-        if (c->databases.with_owner && task->run != control_database_drop)
-                return "--with-owner applies only to database drop";
-        if (is_chosen(&c->restore) && task->run != control_restore)
-                return "--list, --cluster, --to-time, --to-index, --object, --latest and --extensions-path apply "
-                       "only to restore";
-        if (c->secure && task->run != control_init)
-                return "--secure applies only to init";
-        if ((c->ssh != NULL || (c->wait_us > 0 && task->run != control_migrate)) && task->run != control_install &&
-            task->run != control_renew)
-                return "--ssh and --wait apply only to install and certificates renew, and --wait also to migrate";
-        if ((c->migrate.mode != MIGRATE_APPLY || c->fleet.jobs > 0) && task->run != control_migrate)
-                return "--status, --dry-run, --baseline and --jobs apply only to migrate";
         if ((c->from != NULL || c->to != NULL) && task->run == control_migrate)
                 return "migrate takes neither --from nor --to: it applies all missing files";
-        if (c->fleet.patterns != NULL && task->run != control_migrate && task->run != control_database_urls &&
-            task->run != control_database_usage)
-                return "--databases applies only to migrate, database urls and database usage";
         if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
             task->run != control_init && task->run != control_add && task->run != control_install &&
             task->run != control_renew)
                 return "--dir names a directory that does not exist";
-        if (c->strict && task->run != control_undo)
-                return "--strict applies only to undo";
-        for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
-                if (!settings_have(&c->databases.settings, id) || creates || (forks && setting_is_option(id, true)))
-                        continue;
-                (void) snprintf(room, MESSAGE_BYTES, "%s applies only to database create%s", setting_table[id].flag,
-                                setting_is_option(id, true) ? " and database fork" : "");
-                return room;
-        }
-        if (c->databases.id != 0 && task->run != control_database_undrop && task->run != control_database_purge)
-                return "--id applies only to database undrop and database purge";
         return selection_conflict(&c->s, c->fleet.patterns) ?: control_misused_access_option(c, task->run);
 }
 
@@ -745,7 +743,7 @@ int main(int argc, char **argv) {
                 session_usage_error(&c.s, "%s has no --json: %s", task->name, task->no_json);
                 return EXIT_OPTIONS;
         }
-        const char *misplaced = misplaced_option(&c, task, (char[MESSAGE_BYTES]) {0});
+        const char *misplaced = misplaced_option(&c, task, (char[MESSAGE_BYTES]) {0}) ?: conflicting_options(&c, task);
         if (misplaced != NULL) {
                 session_usage_error(&c.s, "%s", misplaced);
                 return EXIT_OPTIONS;
