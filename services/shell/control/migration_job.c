@@ -76,30 +76,47 @@ static bool check_rows(migration_job *m, const json_value *row) {
         return false;
 }
 
-static bool read_state(migration_job *m) {
+/* Returns the first of `count` results, or NULL after a failure. */
+static const json_value *query(migration_job *m, const char *body, size_t count, reply *r) {
+        if (!post(m, "db/query?associative&level=linearizable", rq_bytes_text(body), NULL, r) ||
+            !fleet_check(m->job, r->root))
+                return NULL;
+        const json_value *results = json_member(r->root, "results");
+        if (results != NULL && results->count == count)
+                return results->first;
+        (void) fleet_fail(m->job, ERROR_NONE, "the response lacks the expected results");
+        return NULL;
+}
+
+static bool read_applied(migration_job *m) {
         RQ_CLEANUP(reply_done) reply r = {0};
-        char body[512];
+        char body[256];
         /* A tenant can write to the table, so the size of the response needs a bound. */
-        (void) snprintf(body, sizeof body, "[\"PRAGMA foreign_keys\",\"SELECT sum(name = 'rq_migrations' COLLATE "
-                        "NOCASE) AS own, sum(name NOT GLOB 'sqlite_*') AS total FROM sqlite_schema\",\"SELECT "
-                        "substr(version, 1, 300) AS version, substr(name, 1, 300) AS name, substr(sha256, 1, 65) AS "
-                        "sha256 FROM rq_migrations ORDER BY id LIMIT %zu\"]", m->run->list.count + 1000);
-        if (!post(m, "db/query?associative&level=linearizable", rq_bytes_text(body), NULL, &r) ||
-            !fleet_check(m->job, r.root))
+        (void) snprintf(body, sizeof body, "[\"SELECT substr(version, 1, 300) AS version, substr(name, 1, 300) AS "
+                        "name, substr(sha256, 1, 65) AS sha256 FROM rq_migrations ORDER BY id LIMIT %zu\"]",
+                        m->run->list.count + 1000);
+        const json_value *applied = query(m, body, 1, &r);
+        if (applied == NULL)
                 return false;
-        const json_value *results = json_member(r.root, "results");
-        if (results == NULL || results->count != 3)
-                return fleet_fail(m->job, ERROR_NONE, "the response lacks the expected results");
-        const json_value *pragma = results->first, *schema = pragma->next, *history = schema->next;
-        const uint64_t own_count = document_number(json_member(document_first(schema, "rows"), "own"));
-        m->enforces = document_number(json_member(document_first(pragma, "rows"), "foreign_keys")) != 0;
-        m->has_schema = document_number(json_member(document_first(schema, "rows"), "total")) > own_count;
-        if (!fleet_check(m->job, pragma) || !fleet_check(m->job, schema))
-                return false;
-        if (own_count > 0 && !fleet_check(m->job, history))
+        if (!fleet_check(m->job, applied))
                 return !m->job->error.is_transient &&
                        fleet_fail(m->job, m->job->error.code, "cannot read rq_migrations: %s", m->job->error.text);
-        return check_rows(m, document_first(history, "rows"));
+        return check_rows(m, document_first(applied, "rows"));
+}
+
+/* Asks whether the table exists: a failed read of it would count among the tenant's errors. */
+static bool read_state(migration_job *m) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        const json_value *pragma = query(m, "[\"PRAGMA foreign_keys\",\"SELECT sum(name = 'rq_migrations' COLLATE "
+                                         "NOCASE) AS own, sum(name NOT GLOB 'sqlite_*') AS total FROM sqlite_schema\"]",
+                                         2, &r);
+        if (pragma == NULL || !fleet_check(m->job, pragma) || !fleet_check(m->job, pragma->next))
+                return false;
+        const json_value *schema = document_first(pragma->next, "rows");
+        const uint64_t own_count = document_number(json_member(schema, "own"));
+        m->enforces = document_number(json_member(document_first(pragma, "rows"), "foreign_keys")) != 0;
+        m->has_schema = document_number(json_member(schema, "total")) > own_count;
+        return own_count > 0 ? read_applied(m) : check_rows(m, NULL);
 }
 
 static void explain(migration_job *m, migration_step step, const json_value *result) {

@@ -139,6 +139,8 @@ def refused_files(c):
         o.migrate(2, "", first, name, *words.split())
     o.expect(2, "only to migrate", "rqctl", "database", "drop", name, "--dry-run", "--yes")
     c.check(o.values(name, "SELECT name FROM sqlite_schema") == [], "nothing has run")
+    o.migrate(0, "", first, name)
+    o.expect(0, '"errors":0', "rqctl", "database", "usage", "--databases", name, "--json")
 
 
 def foreign_keys(c):
