@@ -106,6 +106,7 @@ static bool has_lost_database(const purge *p) {
 }
 
 bool purge_is_pending(const consensus *c) { return is_news(c->purge, &c->purge->done) || has_lost_database(c->purge); }
+uint64_t purge_erased_index(const consensus *c) { return c->purge->done.purged_index; }
 
 /* A clock that was set back counts as well. */
 static uint64_t age_us(const purge *p) {

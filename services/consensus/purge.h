@@ -15,6 +15,8 @@ void purge_on_database_purged(consensus *c, uint64_t index);
 
 /* Whether this node's log may still have entries that the store has asked to erase. */
 bool purge_is_pending(const consensus *c);
+/* The log has no entries of the databases that were purged up to this index. */
+uint64_t purge_erased_index(const consensus *c);
 
 void purge_turn(consensus *c);
 uint64_t purge_deadline_us(const consensus *c);

@@ -604,7 +604,8 @@ static json_t *erasure_object(const consensus *c, const json_t *members) {
         for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
                 if (others[i].holds)
                         (void) json_array_append_new(delays, json_pack("{s:s}", "cause", others[i].cause));
-        return json_pack("{s:b,s:o}", "pending", purge_is_pending(c), "delays", delays);
+        return json_pack("{s:b,s:I,s:o}", "pending", purge_is_pending(c), "index", (json_int_t) purge_erased_index(c),
+                         "delays", delays);
 }
 
 rq_err status_document(consensus *c, const consensus_probe *probe, rq_buf *ret_document) {

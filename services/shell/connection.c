@@ -454,11 +454,34 @@ static void make_grammar(grammar *g, const char *own_letters, const struct optio
                         own_letters + (own_letters[0] == '-'));
 }
 
+/* The options that were added after version 0.5. They don't make an abbreviation of an older option ambiguous. */
+static bool is_recent(const struct option *o) {
+        static const char *const names[] = { "baseline", "concurrent", "databases", "dry-run", "force", "jobs", "sort",
+                                             "status", "with-owner", "write" };
+        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+                if (strcmp(o->name, names[i]) == 0)
+                        return true;
+        return false;
+}
+
+static int next_option(int argc, char **argv, const grammar *g) {
+        const int flag = getopt_long(argc, argv, g->letters, g->options, NULL);
+        if (flag != '?' || optopt != 0)
+                return flag;
+        grammar older = {0};
+        size_t count = 0;
+        for (const struct option *o = g->options; o->name != NULL; o++)
+                if (!is_recent(o))
+                        older.options[count++] = *o;
+        optind--;
+        return getopt_long(argc, argv, g->letters, older.options, NULL);
+}
+
 bool connection_has_option(int argc, char **argv, const char *own_letters, const struct option *own, int sought) {
         grammar g;
         bool found = false;
         make_grammar(&g, own_letters, own, true);
-        for (int flag; (flag = getopt_long(argc, argv, g.letters, g.options, NULL)) >= 0;)
+        for (int flag; (flag = next_option(argc, argv, &g)) >= 0;)
                 found = found || flag == sought;
         optind = 0; /* resets getopt */
         return found;
@@ -469,7 +492,7 @@ const char *connection_first_word(int argc, char **argv, const char *own_letters
         int flag = 0;
         make_grammar(&g, own_letters, own, true);
         while (flag >= 0 && flag != CONNECTION_WORD)
-                flag = getopt_long(argc, argv, g.letters, g.options, NULL);
+                flag = next_option(argc, argv, &g);
         const char *word = flag == CONNECTION_WORD ? optarg : optind < argc ? argv[optind] : NULL;
         optind = 0; /* resets getopt */
         return word;
@@ -508,7 +531,7 @@ rq_err connection_options(int argc, char **argv, session *s, const char *own_let
         for (;;) {
                 if (takes_words && optind < argc)
                         argv[optind] = with_two_dashes(argv[optind], g.options);
-                const int flag = getopt_long(argc, argv, g.letters, g.options, NULL);
+                const int flag = next_option(argc, argv, &g);
                 if (flag < 0)
                         break;
                 if ((flag == '?' || flag == ':') && !s->as_rqlite) {

@@ -40,10 +40,6 @@ static int by_falling_rank(const void *a, const void *b) {
         return x->rank > y->rank ? -1 : x->rank < y->rank ? 1 : strverscmp(x->name.name, y->name.name);
 }
 
-static int by_name(const void *a, const void *b) {
-        return strverscmp(((const database_choice *) a)->name, ((const database_choice *) b)->name);
-}
-
 static void put_cell(rq_buf *line, const struct column *k, const json_value *value, bool is_json) {
         char text[SIZE_TEXT_BYTES + 16];
         if (!is_json && strcmp(k->member, "bytes") == 0) {
@@ -87,6 +83,30 @@ static void report_nodes(control *c, const json_value *usage) {
                 session_error(&c->s, "node %.*s has not responded, so its requests are missing", TEXT_OF(node->text));
 }
 
+/* Reports each chosen database that the response lacks. chosen: NULL takes all. False: out of memory. */
+static bool collect(control *c, const json_value *usage, const selection *chosen, const struct column *order,
+                    rq_buf *rows) {
+        const size_t chosen_count = chosen != NULL ? chosen->count : 0;
+        RQ_CLEANUP(rq_freep) bool *is_listed = calloc(chosen_count + 1, sizeof *is_listed);
+        if (is_listed == NULL)
+                return false;
+        for (const json_value *d = document_first(usage, "databases"); d != NULL; d = d->next) {
+                row next = { .database = d, .rank = real_of(json_member(d, order->member)) };
+                (void) snprintf(next.name.name, sizeof next.name.name, "%.*s", TEXT_OF(document_text(d, "name")));
+                const size_t position = chosen != NULL ? selection_find(chosen, &next.name) : 0;
+                if (position == SIZE_MAX)
+                        continue;
+                is_listed[position] = true;
+                if (rq_buf_append(rows, &next, sizeof next) < 0)
+                        return false;
+        }
+        for (size_t i = 0; i < chosen_count; i++)
+                if (!is_listed[i])
+                        session_error(&c->s, "no usage for %s: you lack the privilege select on the whole database, or "
+                                      "it was just dropped", chosen->databases[i].name);
+        return true;
+}
+
 void control_database_usage(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf rows = {0};
@@ -102,20 +122,14 @@ void control_database_usage(control *c, int count, char **words) {
         if (order == NULL || (selects && !selection_read(&c->s, c->fleet.patterns, 0, &chosen)) ||
             !reply_fetch(c, "GET", "usage", "", &r))
                 return;
-        for (const json_value *d = document_first(r.root, "databases"); d != NULL; d = d->next) {
-                row next = { .database = d, .rank = real_of(json_member(d, order->member)) };
-                (void) snprintf(next.name.name, sizeof next.name.name, "%.*s", TEXT_OF(document_text(d, "name")));
-                if (selects && bsearch(&next.name, chosen.databases, chosen.count, sizeof next.name, by_name) == NULL)
-                        continue;
-                if (rq_buf_append(&rows, &next, sizeof next) < 0) {
-                        session_error(&c->s, "out of memory");
-                        return;
-                }
-        }
-        if (rows.size == 0) {
-                session_error(&c->s, "no database matches, among those on which you have the privilege select");
+        if (!collect(c, r.root, selects ? &chosen : NULL, order, &rows)) {
+                session_error(&c->s, "out of memory");
                 return;
         }
+        if (rows.size == 0 && !selects)
+                session_error(&c->s, "you have the privilege select on no whole database");
+        if (rows.size == 0)
+                return;
         qsort(rows.data, rows.size / sizeof(row), sizeof(row), by_falling_rank);
         show(c, (const row *) (const void *) rows.data, rows.size / sizeof(row));
         report_nodes(c, r.root);

@@ -87,6 +87,12 @@ static int compare_names(const void *a, const void *b) {
         return strverscmp(((const database_choice *) a)->name, ((const database_choice *) b)->name);
 }
 
+size_t selection_find(const selection *chosen, const database_choice *database) {
+        const database_choice *found = bsearch(database, chosen->databases, chosen->count, sizeof *found,
+                                               compare_names);
+        return found != NULL ? (size_t) (found - chosen->databases) : SIZE_MAX;
+}
+
 bool selection_read(session *s, const char *patterns, uint64_t patience_us, selection *ret_selection) {
         RQ_CLEANUP(selection_done) selection chosen = {0};
         if (patterns == NULL) {

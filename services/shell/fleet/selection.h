@@ -14,6 +14,9 @@ typedef struct selection {
 bool selection_read(session *s, const char *patterns, uint64_t patience_us, selection *ret_selection);
 void selection_done(selection *chosen);
 
+/* Returns the database's position, or SIZE_MAX. */
+size_t selection_find(const selection *chosen, const database_choice *database);
+
 /* Returns why the option cannot be used with the session's other options, or NULL. */
 const char *selection_conflict(const session *s, const char *patterns);
 

@@ -218,6 +218,12 @@ def usage_is_summed_over_the_nodes(c):
     for option in ("--databases sh*", "--database shop"):
         c.check(json.loads(rqctl(c, front, "database usage --json " + option)) == rows[:1], option)
     c.check("match" in rqctl(c, front, "database usage --databases none", 1), "no such database")
+    clerk = admin.member("clerk", grant("select", "shop"), grant("select", "blog", "t"))
+    said = rqctl(c, clerk, "database usage --databases *o*", 1)
+    c.check("no usage for blog" in said and "shop" in said, f"a match that lacks the privilege is named: {said}")
+    for words in ("--dat shop database usage --j", "database --j usage --databas=shop"):
+        c.check(json.loads(rqctl(c, front, words)) == rows[:1], f"abbreviations of version 0.5: {words}")
+    c.check("unknown option --s" in rqctl(c, front, "database usage --s size", 2), "one that was always ambiguous")
     absent = next(node for node in admin.nodes if node is not leader_of(admin.nodes))
     absent.kill_tree()
     said = rqctl(c, front, "database usage", 1)
@@ -288,13 +294,15 @@ def a_purge_erases_the_rows_from_every_node(c):
     said = rqctl(c, admin, "database purge shop")
     c.check(f"Node {absent.node_id} is absent" in said, said)
     wait_for("the erasure", HANG, lambda: admin.json("GET", "/status?key=store.erasure")["pending"])
+    c.check(admin.json("GET", "/status?key=store.erasure")["index"] == 0, "the log is kept for the absent member")
     wait_for("the directory to go", HANG, lambda: not any("/store/" in path for path in files_with(leader, secret)), 0.2)
     restart(leader)    # only its catalog file knows of the purge now
     restart(absent)
     for node in admin.nodes:
         c.check(node.log_says("of the databases purged up to index"), "the node says when it is done")
         wait_for("the rows to go", HANG, lambda node=node: not files_with(node, secret), 0.2)
-        c.check(not admin.on(node).json("GET", "/status?key=store.erasure")["pending"], "nothing is pending")
+        erasure = admin.on(node).json("GET", "/status?key=store.erasure")
+        c.check(not erasure["pending"] and erasure["index"] > index, f"nothing is pending: {erasure}")
         c.check(blog.on(node).rows(SELECT, f"as_of={index}") == [(1,), (2,)], "a neighbor keeps its history")
 
 
