@@ -53,6 +53,7 @@ struct divergence {
         uint64_t generation;        /* of this node's marks; 0: there are none yet */
         mark_table early_marks;     /* of its store, until the log lists this node as a member */
         uint64_t next_us;
+        bool has_new_digest;        /* the others get it before next_us */
         raft_id anew;               /* the member that is to begin anew, as this leader says; 0: none */
         uint64_t anew_us, transfer_us;
         raft_index asked_index;     /* up to where this node's store was asked to compare; 0: it wasn't */
@@ -176,10 +177,16 @@ void divergence_on_marks(divergence *d, const database_mark *marks, size_t count
                 mark_table_add(&d->early_marks, marks[i]);
 }
 
-/* Has the members looked at now. This happens seldom, and a node that differs is to serve nothing
- * more. */
-static void look_soon(divergence *d) {
-        d->next_us = 0;
+/* A node that differs must stop serving, so a contradiction is judged at once. Further equal digests wait for the next
+ * periodic check: that visits every database, and a comparison has a digest for each of their tables. */
+static void take_digests(divergence *d, outcomes_member *m, uint64_t generation, const outcome_mark *digests,
+                         size_t count) {
+        bool is_urgent = count == 0 || generation != m->generation || m->digests.count == 0;
+        outcomes_take_digests(m, generation, digests, count);
+        for (size_t i = 0; i < count; i++)
+                is_urgent |= outcomes_contradict(&d->outcomes, digests[i]);
+        if (is_urgent)
+                d->next_us = 0;
         consensus_wake(d->c);
 }
 
@@ -187,8 +194,8 @@ void divergence_on_digest(divergence *d, outcome_mark digest) {
         outcomes_member *m = myself(d);
         if (m == NULL || d->generation == 0)
                 return;
-        outcomes_take_digests(m, d->generation, &digest, 1);
-        look_soon(d);
+        d->has_new_digest = true;
+        take_digests(d, m, d->generation, &digest, 1);
 }
 
 raft_id divergence_by_content(const divergence *d, raft_index *ret_index) {
@@ -271,8 +278,7 @@ static void on_outcomes(void *arg, const peer_outcomes *said) {
                 outcome_mark pieces[PEER_OUTCOMES_MARKS_MAX];
                 for (uint32_t i = 0; i < said->count; i++)
                         pieces[i] = (outcome_mark) { said->marks[i].index, said->marks[i].hash };
-                outcomes_take_digests(m, said->generation, pieces, said->count);
-                look_soon(d);
+                take_digests(d, m, said->generation, pieces, said->count);
         } else {
                 outcomes_take(&d->outcomes, m, said->generation, said->marks, said->count);
         }
@@ -354,8 +360,9 @@ static void tell_marks(divergence *d, told *t, const mark_table *marks, bool of_
                         return; /* sent at the next look */
                 t->marks = next;
         }
-        if (mark_table_has_unread(marks, &t->marks))
-                d->next_us = rq_clock_mono_us() + MORE_US;
+        const uint64_t more_us = rq_clock_mono_us() + MORE_US;
+        if (mark_table_has_unread(marks, &t->marks) && more_us < d->next_us)
+                d->next_us = more_us;
 }
 
 static void tell_digests(divergence *d, told *t, const outcome_marks *pieces) {
@@ -673,22 +680,27 @@ void divergence_turn(divergence *d) {
         d->c->store_refuted = d->c->store_refuted && now != NULL;
         if (now == NULL && d->holds_feed && !c->stopping) /* the last other member has left */
                 feed_again(d);
-        if (now == NULL || now_us < d->next_us)
+        const bool is_due = now_us >= d->next_us;
+        if (now == NULL || (!RQ_TAKE(d->has_new_digest, false) && !is_due))
                 return;
-        d->next_us = now_us + LOOK_US;
+        if (is_due)
+                d->next_us = now_us + LOOK_US;
         outcomes_set_members(&d->outcomes, now);
         const outcomes_member *self = myself(d);
         if (self == NULL)
+                return;
+        for (const outcomes_member *m = d->outcomes.members; m < d->outcomes.members + MEMBERSHIP_COUNT_MAX; m++)
+                if (m->id != 0 && m != self)
+                        tell(d, m->id, self);
+        if (!is_due)
                 return;
         d->content_id = 0;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 const outcomes_member *m = &d->outcomes.members[i];
                 if (m->id == 0)
                         continue;
-                if (m != self) {
-                        tell(d, m->id, self);
+                if (m != self)
                         log_profile(d, m);
-                }
                 say(d, m->id, now_us);
         }
         const outcomes_judgement own = outcomes_judge(&d->outcomes, c->raft_id);

@@ -118,6 +118,14 @@ void outcomes_take_digests(outcomes_member *m, uint64_t generation, const outcom
                 outcome_marks_add(&m->digests, digests[i]);
 }
 
+bool outcomes_contradict(const outcomes_table *o, outcome_mark digest) {
+        uint64_t said;
+        for (const outcomes_member *m = o->members; m < o->members + MEMBERSHIP_COUNT_MAX; m++)
+                if (m->id != 0 && outcome_marks_find(&m->digests, digest.index, &said) && said != digest.hash)
+                        return true;
+        return false;
+}
+
 /* Where hashes are compared: a digest, or a mark of one database. */
 typedef struct point {
         bool content;

@@ -59,6 +59,8 @@ bool outcomes_is_majority(const outcomes_table *o, outcomes_set set);
 void outcomes_take(outcomes_table *o, outcomes_member *m, uint64_t generation, const database_mark *marks,
                    size_t count);
 void outcomes_take_digests(outcomes_member *m, uint64_t generation, const outcome_mark *digests, size_t count);
+/* Whether any member has another digest for that index. */
+bool outcomes_contradict(const outcomes_table *o, outcome_mark digest);
 
 typedef enum outcomes_verdict {
         OUTCOMES_UNKNOWN,            /* there is nothing to compare with yet */

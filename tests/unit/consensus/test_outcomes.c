@@ -109,6 +109,10 @@ static void test_a_piece_of_content_that_differs(void **state) {
         for (size_t i = 0; i < 3; i++)
                 digest(w, i, 1200, OTHER);
         all_say(w, 2048, RIGHT);
+        assert_true(outcomes_contradict(&w->table, (outcome_mark) { 1100, RIGHT }));
+        assert_true(outcomes_contradict(&w->table, (outcome_mark) { 1100, WRONG }));
+        assert_false(outcomes_contradict(&w->table, (outcome_mark) { 1200, OTHER }));
+        assert_false(outcomes_contradict(&w->table, (outcome_mark) { 1300, WRONG }));
         assert_int_equal(verdict(w, 0), OUTCOMES_EQUAL);
         const outcomes_judgement j = outcomes_judge(&w->table, w->ids[1]);
         assert_true(j.verdict == OUTCOMES_DIFFERENT && j.content && outcomes_is_refuted(&j));
