@@ -49,11 +49,21 @@ struct statement_figures {
         rq_list shapes, slow;    /* slow: the oldest first */
         rq_log_limit slow_log;
         statement_figure others;
+        statement_figures *next_unused;
 };
+
+/* These outlive the memory of their open databases. Allocated singly, each would keep a freed page resident. */
+enum { BLOCK_DATABASES = 64 };
+typedef struct database_block {
+        struct database_block *next;
+        statement_figures databases[BLOCK_DATABASES];
+} database_block;
 
 typedef struct statement_table {
         pthread_mutex_t mutex;
         rq_table databases, by_text;
+        database_block *blocks;
+        statement_figures *unused;
         size_t idle_count, slow_count; /* idle: shapes without holders */
         uint64_t started_us, slow_us;
         uint64_t catalog_version;      /* of the last statement_figures_forget_purged() */
@@ -61,14 +71,23 @@ typedef struct statement_table {
         _Atomic uint64_t errors[2][ERROR_KINDS]; /* of reads, of writes; since the start */
 } statement_table;
 
+static void add_block(statement_table *table) {
+        database_block *block = malloc(sizeof *block);
+        if (block == NULL)
+                return;
+        block->next = RQ_TAKE(table->blocks, block);
+        for (statement_figures *d = block->databases; d < block->databases + BLOCK_DATABASES; d++)
+                d->next_unused = RQ_TAKE(table->unused, d);
+}
+
 static statement_figures *add_database(statement_table *table, uint64_t number, const char *name) {
-        statement_figures *d = calloc(1, sizeof *d);
-        if (d == NULL || rq_table_put(&table->databases, number, d) < 0) {
-                free(d);
+        if (table->unused == NULL)
+                add_block(table);
+        statement_figures *d = table->unused;
+        if (d == NULL || rq_table_put(&table->databases, number, d) < 0)
                 return NULL;
-        }
-        d->table = table;
-        d->number = number;
+        table->unused = d->next_unused;
+        *d = (statement_figures) { .table = table, .number = number };
         (void) snprintf(d->name, sizeof d->name, "%s", name);
         d->since_us = table->started_us;
         rq_list_init(&d->shapes);
@@ -87,6 +106,7 @@ rq_err statement_figures_new(uint64_t slow_us, bool show_values, statement_figur
         table->started_us = rq_clock_wall_us();
         statement_figures *of_default = add_database(table, DEFAULT_DATABASE, DEFAULT_DATABASE_NAME);
         if (of_default == NULL) {
+                free(table->blocks);
                 free(table);
                 return RQ_ENOMEM;
         }
@@ -155,7 +175,7 @@ static void free_database(statement_figures *d) {
                 free_shape(RQ_LIST_ENTRY(d->shapes.next, shape, node));
         while (d->slow_count > 0)
                 drop_oldest_slow(d);
-        free(d);
+        d->next_unused = RQ_TAKE(d->table->unused, d);
 }
 
 statement_figures *statement_figures_free(statement_figures *all) {
@@ -165,6 +185,8 @@ statement_figures *statement_figures_free(statement_figures *all) {
         statement_figures *d;
         for (size_t cursor = 0; (d = rq_table_next(&table->databases, &cursor, NULL)) != NULL;)
                 free_database(d);
+        while (table->blocks != NULL)
+                free(RQ_TAKE(table->blocks, table->blocks->next));
         rq_table_done(&table->databases);
         rq_table_done(&table->by_text);
         (void) pthread_mutex_destroy(&table->mutex);
