@@ -106,7 +106,7 @@ bool database_directories_exist(int folder_fd) {
         return any;
 }
 
-rq_err database_directory_after(int databases_fd, uint64_t number, uint64_t *ret_number) {
+rq_err database_directory_next_fork(int databases_fd, const database_catalog *c, uint64_t after, uint64_t *ret_number) {
         DIR *listing = open_listing(databases_fd, ".");
         uint64_t lowest = UINT64_MAX;
         if (listing == NULL)
@@ -115,7 +115,10 @@ rq_err database_directory_after(int databases_fd, uint64_t number, uint64_t *ret
         for (const char *name; (name = next_name(listing)) != NULL; errno = 0) {
                 char *suffix;
                 const uint64_t found = strtoull(name, &suffix, 10);
-                if (suffix[0] == '\0' && found > number && found < lowest)
+                if (suffix[0] != '\0' || found <= after || found >= lowest)
+                        continue;
+                const catalog_entry *known = catalog_find(c, found);
+                if (known == NULL || known->is_fork)
                         lowest = found;
         }
         const rq_err r = errno != 0 ? RQ_EIO : lowest == UINT64_MAX ? RQ_ENOENT : RQ_OK;

@@ -29,8 +29,9 @@ void database_directory_name(uint64_t number, const char *suffix, char ret_name[
 
 /* Whether the store's folder has the directory of any named database. */
 bool database_directories_exist(int folder_fd);
-/* The lowest number above `number` that has a directory. Errors: RQ_ENOENT (there is none), RQ_EIO. */
-rq_err database_directory_after(int databases_fd, uint64_t number, uint64_t *ret_number);
+/* The lowest number above `after` that has a directory, and is a fork or is not in the catalog.
+ * Errors: RQ_ENOENT (there is none), RQ_EIO. */
+rq_err database_directory_next_fork(int databases_fd, const database_catalog *c, uint64_t after, uint64_t *ret_number);
 /* Reads the position from a database's *state*. False: it cannot be read. */
 bool database_directory_position(int databases_fd, uint64_t number, store_state *ret_position);
 /* Raises the position to that of the furthest *state* among the directories. One that cannot be read is passed over. */

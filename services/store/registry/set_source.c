@@ -120,18 +120,15 @@ static rq_err begin(set_source *s) {
 static rq_err find_late_fork(set_source *s, catalog_entry *ret_entry) {
         const router *r = s->options.router;
         uint64_t number = s->last_number > s->catalog.index ? s->last_number : s->catalog.index;
-        for (;;) {
-                const rq_err e = database_directory_after(registry_directory_fd(router_registry(r)), number, &number);
-                if (e < 0)
-                        return e;
-                if (number > s->highest_index)
-                        return RQ_ENOENT;
-                const catalog_entry *known = catalog_find(router_catalog(r), number);
-                if (known == NULL || known->is_fork) {
-                        *ret_entry = known != NULL ? *known : (catalog_entry) { .number = number, .is_fork = true };
-                        return RQ_OK;
-                }
-        }
+        const rq_err e = database_directory_next_fork(registry_directory_fd(router_registry(r)), router_catalog(r),
+                                                      number, &number);
+        if (e < 0)
+                return e;
+        if (number > s->highest_index)
+                return RQ_ENOENT;
+        const catalog_entry *known = catalog_find(router_catalog(r), number);
+        *ret_entry = known != NULL ? *known : (catalog_entry) { .number = number, .is_fork = true };
+        return RQ_OK;
 }
 
 /* RQ_ENOENT: there is no other one. */
