@@ -560,7 +560,8 @@ static rq_err swap_or_copy(applier *a, const batch *b) {
         if (told < 0)
                 return files_io_may_pass(told);
         a->staged = false;
-        if (a->holds_for_forks) { /* a swap is durable at once */
+        /* A swap is durable at once. And only a commit turns a change that could not be recorded into a gap. */
+        if (a->holds_for_forks || (a->changes.capture != NULL && change_log_is_too_large(a->changes.log))) {
                 load_swap_undo(a->files, load_staging_path(a->staging));
         } else if (load_swap_commit(a->files, &b->next, load_staging_path(a->staging))) {
                 a->state = b->next;

@@ -341,6 +341,23 @@ static rq_err find_last_segments(change_log *log, uint64_t from_index) {
         return RQ_OK;
 }
 
+/* Ends the last segment after its synced entries. A load that swaps the file is synced before it is published, so its
+ * frame follows the synced end. */
+static rq_err end_at_synced(change_log *log, uint64_t last_index) {
+        segment *s = last_segment(log);
+        uint8_t head[FRAME_HEAD];
+        uint64_t end = s->synced_end > SEGMENT_HEAD ? s->synced_end : SEGMENT_HEAD;
+        frame f;
+        rq_err r;
+        if ((s->synced < last_index && s->after < last_index) || s->end < s->synced_end)
+                return RQ_ENOENT;
+        while ((r = segment_read_head(&log->files, s, end, s->end, head, &f)) == RQ_OK && s->synced != 0 &&
+               f.span.last == s->synced)
+                end += FRAME_HEAD + f.bytes;
+        s->end = end;
+        return r == RQ_EAGAIN ? RQ_OK : r;
+}
+
 rq_err change_log_view(const change_log_options *options, const rq_uuid *database_id, uint64_t from_index,
                        uint64_t last_index, change_log **ret_log) {
         change_log *log;
@@ -351,12 +368,12 @@ rq_err change_log_view(const change_log_options *options, const rq_uuid *databas
         r = open_folder(log, false, false);
         if (r >= 0)
                 r = find_last_segments(log, from_index);
-        segment *last = last_segment(log);
-        if (r < 0 || (last->synced < last_index && last->after < last_index) || last->end < last->synced_end) {
+        if (r >= 0)
+                r = end_at_synced(log, last_index);
+        if (r < 0) {
                 (void) change_log_free(log);
-                return r < 0 ? r : RQ_ENOENT;
+                return r;
         }
-        last->end = last->synced_end > SEGMENT_HEAD ? last->synced_end : SEGMENT_HEAD;
         log->newest = last_index;
         atomic_store(&log->on, true);
         *ret_log = log;

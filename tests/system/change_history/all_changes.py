@@ -115,6 +115,28 @@ def life_of_databases(c):
         c.check(admin.request("GET", target + "&once").status == 400, f"{target} is refused")
 
 
+def loads_that_swap_the_file(c):
+    """The database is closed for that, so the stream reads its files."""
+    admin = started(c)
+    create(admin, "a")
+    index = admin.within("a").sql("CREATE TABLE large AS SELECT zeroblob(12e6)", params="raft_index")["raft_index"]
+    file, start = admin.within("a").request("GET", "/db/backup").body, now(admin)
+    live, expected = Follower(admin, start), []
+    for name, path, body in (("a", f"/db/restore?as_of={index}", None), ("default", "/db/load", file), ("a", "/db/load", file)):
+        admin.within(name).json("POST", path, body)
+        insert(admin, name, len(expected))
+        expected += [(name, "RELOAD"), (name, len(expected))]
+    c.check(admin.node.log_says("finished the replacement of the database file"), "the file is large enough")
+    live.wait(expected[-1])
+    same(c, brief(live.lines), expected, "live")
+    admin.within("a").json("POST", "/db/load", file)
+    admin.request("POST", "/snapshot")
+    admin.node.kill_tree()
+    admin.node.start()
+    admin.node.wait_ready(120)
+    same(c, brief(read(admin, start)), [*expected, ("a", "RELOAD")], "after a crash")
+
+
 def first_write_of_a_cluster(c):
     for write, expected in ((lambda admin: None, []), (lambda admin: admin.sql(TABLE), [("default", "missing")])):
         admin = started(c, enable=False)
@@ -321,7 +343,8 @@ def webhook_reports_gaps(c):
 
 
 TESTS = [life_of_databases, first_write_of_a_cluster, gaps_stop_no_other_database, more_drops_than_the_catalog_keeps, access_and_limits, random_writes_and_a_failover,
-         closed_databases_stay_closed, a_node_that_got_a_snapshot, large_rows_and_server_sent_events, a_database_that_cannot_continue, webhook_reports_gaps]
+         loads_that_swap_the_file, closed_databases_stay_closed,
+         a_node_that_got_a_snapshot, large_rows_and_server_sent_events, a_database_that_cannot_continue, webhook_reports_gaps]
 
 
 def main():
