@@ -17,6 +17,7 @@
 #include "cluster/backend_results.h"
 #include "cluster/change_tables.h"
 #include "cluster/cluster_switch.h"
+#include "core/param_warnings.h"
 #include "database_pattern.h"
 #include "request/audit.h"
 #include "request/endpoint.h"
@@ -267,14 +268,18 @@ static void on_read(exchange *ex, const Rq__Changes *m, rq_bytes lines) {
 }
 
 static void refuse_as_off(exchange *ex) {
-        refuse(ex, off, "no changes are kept: PUT /db/changes switches that on, for all nodes", 0);
+        const bool is_named = ex->params.database != DEFAULT_DATABASE;
+        char text[FAILURE_TEXT_BYTES];
+        (void) snprintf(text, sizeof text, "no changes are kept: PUT %s%s/db/changes switches that on, for all nodes",
+                        is_named ? "/databases/" : "", is_named ? ex->database_name.text : "");
+        refuse(ex, off, text, 0);
 }
 
 static void on_caught_up(exchange *ex, unsigned status, rq_bytes result) {
         changes_request *r = exchange_own(ex);
         (void) result;
         r->caught_up = true;
-        if (status == 200)
+        if (status == 200 || r->is_merged)
                 ask(ex);
         else if (r->newest)
                 refuse_as_off(ex);
@@ -303,6 +308,10 @@ static void pass_refusal(exchange *ex, rq_bytes reason) {
         refuse(ex, no_store, text, 0);
 }
 
+static bool is_beyond_log(const changes_request *r, const Rq__Changes *m) {
+        return r->is_merged && m->next_index > m->applied_index + 1;
+}
+
 static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
         const changes_request *r = exchange_own(ex);
         Rq__Changes *m = rq__changes__unpack(NULL, frame->body.size, frame->body.data);
@@ -321,8 +330,11 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
                 refuse(ex, no_branch, "no such branch at this node. " ROUTING_HINT, 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__GONE && ex->params.has_branch)
                 refuse(ex, dropped, "the branch has more changes than it keeps", m->oldest_index);
-        else if (m->outcome == RQ__CHANGES__OUTCOME__OFF && !r->begun && !r->caught_up)
+        else if ((m->outcome == RQ__CHANGES__OUTCOME__OFF || is_beyond_log(r, m)) && !r->begun && !r->caught_up)
                 catch_up(ex);
+        else if (is_beyond_log(r, m) && !r->begun)
+                refuse(ex, behind, "the position is beyond this node's log: ask another node. If it is from another "
+                                   "cluster, or from before a recovery, reread the databases", 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__OFF)
                 refuse_as_off(ex);
         else if (m->outcome == RQ__CHANGES__OUTCOME__GONE && predates_database(ex, r->next_index))
@@ -576,11 +588,14 @@ static void read_branch(exchange *ex) {
 
 static void read_all(exchange *ex) {
         changes_request *r = exchange_own(ex);
+        char problem[PARAM_WARNING_BYTES];
         r->is_merged = true;
         if (ex->params.databases.data == NULL)
                 ex->params.databases = rq_bytes_text("*");
         if (ex->params.misplaced_name.size > 0)
                 api_refuse_invalid(ex, "the parameter is named databases, as in /changes?databases=shop-*");
+        else if (param_warnings_refuse(&ex->params, false, problem)) /* ignoring a misnamed `from` would skip changes */
+                api_refuse_invalid(ex, problem);
         else if (!database_pattern_is_valid(ex->params.databases))
                 api_refuse_invalid(ex, "databases " DATABASE_PATTERN_RULE);
         else

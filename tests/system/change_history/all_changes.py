@@ -6,6 +6,7 @@ import json
 import os
 import random
 import shutil
+import signal
 import sys
 import threading
 
@@ -14,7 +15,7 @@ import cases
 import rqproxy
 from access.harness import FILE_USERS, Caller, basic, grant, started
 from change_history.cdc import Case
-from cluster_nodes import leader_of, wait_for
+from cluster_nodes import leader_of, processes, signal_all, wait_for
 
 TABLE = "CREATE TABLE t(id INTEGER PRIMARY KEY, x)"
 
@@ -111,8 +112,11 @@ def life_of_databases(c):
     same(c, [e for e in brief(read(admin)) if e not in expected], [("other", "CREATE"), ("other", "SCHEMA"), ("default", "SCHEMA")], "without a pattern")
     same(c, brief(read(admin, "from=0&tables=u&databases=shop-c")), [("shop-c", "CREATE"), ("shop-c", "RELOAD")], "with tables")
     for target in ("/changes?databases=Shop", "/changes?databases=a,b", "/changes?databases=[a", "/changes?databases=", "/changes?database=other",
-                   "/changes?databases=" + "a" * 129, "/changes?from=x", "/db/changes?databases=*", "/db/undo?from=1&databases=other"):
+                   "/changes?databases=" + "a" * 129, "/changes?from=x", "/changes?position=5.0", "/db/changes?databases=*", "/db/undo?from=1&databases=other"):
         c.check(admin.request("GET", target + "&once").status == 400, f"{target} is refused")
+    ahead = admin.request("GET", "/changes?once&from=999999")
+    c.check(ahead.status == 503 and b"beyond this node's log" in ahead.body, f"another cluster's position: {ahead.body}")
+    c.check(b"PUT /databases/other/db/changes" in admin.within("other").request("GET", "/db/changes").body, "the remedy names the database")
 
 
 def loads_that_swap_the_file(c):
@@ -258,6 +262,40 @@ def random_writes_and_a_failover(c):
             same(c, flat(read(Caller(node), query)), flat(live.lines[i + 1:]), f"{node.node_id} {query}")
 
 
+def every_kind_of_write_and_crashes(c):
+    """Each database's own stream, which opens it, is the reference."""
+    rng, admin, names = random.Random(c.args.seed), started(c), ["a", "b", "c"]
+    create(admin, *names)
+    admin.within("a").sql("CREATE TABLE large AS SELECT zeroblob(12e6)")
+    files = [admin.within(name).request("GET", "/db/backup").body for name in "ab"]
+    for name in names:
+        admin.within(name).json("PUT", "/db/changes")
+    start = now(admin)
+    live = Follower(admin, start)
+
+    def written(base, params="raft_index"):
+        return base.sql("INSERT INTO t(x) VALUES(random())", params=params).get("raft_index")
+
+    def transaction(base):
+        base.json("POST", f"/db/tx/{base.json('POST', '/db/tx', ['UPDATE t SET x = random()'])['transaction']}/commit")
+
+    def crash(base):
+        signal_all(processes(admin.node, "rq-store"), signal.SIGKILL)
+        wait_for("the store", 120, lambda: base.rows("SELECT 1"))
+    steps = [written, transaction, crash, lambda base: written(base, "queue&wait"), lambda base: base.sql("VACUUM"),
+             lambda base: base.json("POST", "/db/load", rng.choice(files)), lambda base: base.json("POST", "/db/load?table=t", b"x\n5\n"),
+             lambda base: base.json("POST", f"/db/restore?as_of={written(base)}"), lambda base: base.json("POST", f"/db/undo?from={written(base)}"),
+             lambda _: admin.request("POST", "/snapshot")]
+    for step in [*rng.sample(steps * 4, 4 * len(steps)), lambda base: insert(admin, "a", "end")]:
+        step(admin.within(rng.choice(names)))
+    live.wait(("a", "end"))
+    close_all(admin)
+    same(c, flat(read(admin, start)), flat(live.lines), f"seed {c.args.seed}: closed")
+    for name in names:
+        own = map(json.loads, admin.within(name).request("GET", "/db/changes?once&" + start).body.splitlines())
+        same(c, [(i, e) for i, of, e in flat(live.lines) if of == name], [(i, e) for i, _, e in flat(own)], f"seed {c.args.seed}: {name}")
+
+
 def closed_databases_stay_closed(c):
     admin = started(c)
     names = [f"db{i}" for i in range(c.args.databases)]
@@ -343,7 +381,7 @@ def webhook_reports_gaps(c):
 
 
 TESTS = [life_of_databases, first_write_of_a_cluster, gaps_stop_no_other_database, more_drops_than_the_catalog_keeps, access_and_limits, random_writes_and_a_failover,
-         loads_that_swap_the_file, closed_databases_stay_closed,
+         loads_that_swap_the_file, every_kind_of_write_and_crashes, closed_databases_stay_closed,
          a_node_that_got_a_snapshot, large_rows_and_server_sent_events, a_database_that_cannot_continue, webhook_reports_gaps]
 
 
