@@ -168,7 +168,8 @@ static const char *fleet_conflict(const session *s, const options *o) {
         if (o->as_of != NULL || o->branch != NULL || s->echo || (o->goes_on && o->input_count > 0))
                 return "--databases takes none of --as-of, --branch, --cmd, --echo and --init";
         if (o->input_count > 1 || (o->input_count == 0 && isatty(STDIN_FILENO)))
-                return "--databases takes one SQL statement: as an argument, with --file, or from a pipe";
+                return "--databases takes one SQL statement: as an argument, with --file, or from a pipe. Quote the "
+                       "statement and the pattern";
         return selection_conflict(s, o->fleet.patterns);
 }
 

@@ -103,7 +103,7 @@ static unsigned explain_for_undo(const Rq__Changes *m, char words[static WORDS_B
         case RQ__CHANGES__OUTCOME__OFF:
                 (void) snprintf(words, WORDS_BYTES,
                                 "no history is kept, so nothing can be undone: enable it with `rqctl history on` or "
-                                "PUT /db/history. For earlier states, restore a backup");
+                                "PUT /db/history, at this database's URL. For earlier states, restore a backup");
                 return 404;
         case RQ__CHANGES__OUTCOME__GONE:
                 (void) snprintf(words, WORDS_BYTES,

@@ -326,13 +326,14 @@ static void print_help(void) {
         text_put_entry(stdout, "  -v, --version", "print the version");
         (void) puts("\nConnection options:");
         connection_print_help();
+        char heading[MESSAGE_BYTES], last_heading[MESSAGE_BYTES] = "";
         for (size_t i = 0; i < OPTION_COUNT; i++) {
-                const char *const *tasks = options[i].tasks;
-                if (i == 0 || !is_same(tasks[0], options[i - 1].tasks[0]) ||
-                    !is_same(tasks[1], options[i - 1].tasks[1]))
-                        (void) printf("\n%s:\n", with_tasks("Options for", i, (char[MESSAGE_BYTES]) {0}));
-                if (!is_repeated(i))
-                        print_option(options[i].name, options[i].help);
+                if (is_repeated(i))
+                        continue;
+                if (strcmp(with_tasks("Options for", i, heading), last_heading) != 0)
+                        (void) printf("\n%s:\n", heading);
+                memcpy(last_heading, heading, sizeof heading);
+                print_option(options[i].name, options[i].help);
         }
         (void) puts("\n$RQLITE_HOST (http://HOST:PORT) applies if none of -H, -p and -s is given.\n\n"
                     "Exit status: 0 success, 1 a failure or a problem in the cluster, 2 wrong usage.");
@@ -689,8 +690,6 @@ static const char *conflicting_options(const control *c, const control_task *tas
                 return "--all takes no --as-of. For a past state of all databases, use rqctl restore --all --to FILE";
         if (c->all && c->s.http.database.name[0] != '\0' && !c->s.database_is_implied)
                 return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME";
-        if (c->as_of == NULL && task->run == control_database_restore)
-                return "database restore needs --as-of, such as --as-of -1h. For a dropped one, use database undrop";
         if ((c->from != NULL || c->to != NULL) && task->run == control_migrate)
                 return "migrate takes neither --from nor --to: it applies all missing files";
         if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
@@ -743,7 +742,9 @@ int main(int argc, char **argv) {
                 session_usage_error(&c.s, "%s has no --json: %s", task->name, task->no_json);
                 return EXIT_OPTIONS;
         }
-        const char *misplaced = misplaced_option(&c, task, (char[MESSAGE_BYTES]) {0}) ?: conflicting_options(&c, task);
+        const char *misplaced = task->run == control_database_restore && c.as_of == NULL
+                ? "database restore needs --as-of, such as --as-of -1h. For a dropped one, use database undrop"
+                : misplaced_option(&c, task, (char[MESSAGE_BYTES]) {0}) ?: conflicting_options(&c, task);
         if (misplaced != NULL) {
                 session_usage_error(&c.s, "%s", misplaced);
                 return EXIT_OPTIONS;
@@ -754,8 +755,7 @@ int main(int argc, char **argv) {
         if (c.s.http.database.name[0] != '\0' && (c.all || !takes_database(task))) {
                 if (!c.s.database_is_implied && !ignores_database(task, argv[words], c.s.http.database.name)) {
                         session_usage_error(&c.s, "%s takes neither --database nor a URL with /databases/%s. Pass "
-                                            "only the address of a node or of rq-proxy",
-                                            task->name, c.s.http.database.name);
+                                            "only the server's address", task->name, c.s.http.database.name);
                         return EXIT_OPTIONS;
                 }
                 c.s.http.database = (database_choice) {0};

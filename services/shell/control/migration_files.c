@@ -141,7 +141,8 @@ static void check_direction(session *s, const migration_files *list, const migra
         const char *name = file->record.name;
         if (!matches(name, "*[-_]@(down|rollback|undo).sql"))
                 return;
-        bool reverts = file->text.size > 0 && strcasestr((const char *) file->text.data, "drop") != NULL;
+        const char *text = file->text.size > 0 ? (const char *) file->text.data : "";
+        bool reverts = strcasestr(text, "drop") != NULL || strcasestr(text, "delete") != NULL;
         for (const migration_file *other = list->files; other < list->files + list->count; other++)
                 reverts |= other != file && (compare_versions(other, file) == 0 ||
                                              matches(other->record.name, "*[-_]up.sql"));

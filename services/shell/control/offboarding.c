@@ -81,7 +81,7 @@ void control_database_purge(control *c, int count, char **words) {
                 return;
         }
         control_done(c, "Each node now erases it from its files and its Raft log, normally within a minute. Its forks, "
-                        "mirrors and downloaded backups remain.");
+                        "mirrors and downloaded backups remain, and so do its users without drop --with-owner.");
         for (const json_value *delay = delays.root->first; delay != NULL; delay = delay->next)
                 report_delay(c, delay);
 }

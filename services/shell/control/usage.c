@@ -127,7 +127,7 @@ void control_database_usage(control *c, int count, char **words) {
                 return;
         }
         if (rows.size == 0 && !selects)
-                session_error(&c->s, "you have the privilege select on no whole database");
+                session_error(&c->s, "usage needs the privilege select on a whole database: see rqctl whoami");
         if (rows.size == 0)
                 return;
         qsort(rows.data, rows.size / sizeof(row), sizeof(row), by_falling_rank);

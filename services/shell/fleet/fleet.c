@@ -143,13 +143,14 @@ static void take_refusal(fleet_job *job, const http_answer *answer) {
         rq_bytes why = rq_buf_bytes(&answer->body);
         while (why.size > 0 && why.data[why.size - 1] <= ' ')
                 why.size--;
+        const bool has_hint = why.size > 0 && answer->reason[0] != '\0';
         if (why.size == 0)
                 why = rq_bytes_text(answer->reason[0] != '\0' ? answer->reason : http_reason(answer->status));
         if (answer->status == 0)
                 (void) fleet_fail(job, ERROR_NONE, "%s", answer->cancelled ? "cancelled" : answer->problem);
         else
-                (void) fleet_fail(job, answer->error, "%.*s (%ld)", TEXT_OF(why),
-                                  answer->status);
+                (void) fleet_fail(job, answer->error, "%.*s (%ld)%s%s", TEXT_OF(why), answer->status,
+                                  has_hint ? ". Hint: " : "", has_hint ? answer->reason : "");
         job->error.is_transient = retry_is_transient(answer);
         job->error.is_uncertain = answer->status == 0           ? answer->sent
                                   : answer->error == ERROR_NONE ? answer->status >= 500

@@ -13,7 +13,7 @@ static const char *read_all(FILE *file, rq_buf *text) {
                 if (ferror(file))
                         return strerror(errno);
                 if (memchr(piece, '\0', size) != NULL)
-                        return "it is not a text file in UTF-8";
+                        return "it is not a text file in UTF-8. Convert UTF-16 with iconv";
                 if (text->size + size > FILE_BYTES_MAX)
                         return "it is larger than 32 MiB";
                 if (rq_buf_printf(text, "%.*s", (int) (size - mark), piece + mark) < 0)

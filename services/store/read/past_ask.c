@@ -26,8 +26,9 @@ static void say_oldest(files *f, char problem[static PAST_PROBLEM_BYTES]) {
         past_ask_time(oldest.clock_us, when);
         (void) snprintf(problem, PAST_PROBLEM_BYTES,
                         "this node's history starts at index %" PRIu64 " (%s): choose a later time, ask another node, "
-                        "or restore a backup. -history-time and -history-limit set the retention, and receiving a "
-                        "snapshot resets the history", oldest.index, when);
+                        "or restore a backup. The database may not have existed yet. Otherwise -history-time and "
+                        "-history-limit set the retention, and receiving a snapshot resets the history",
+                        oldest.index, when);
 }
 
 rq_err past_ask_open(files *f, const applier *a, const Rq__Moment *as_of, uint64_t own_bytes_max, past_db **ret_db,
@@ -48,7 +49,7 @@ rq_err past_ask_open(files *f, const applier *a, const Rq__Moment *as_of, uint64
                                                                  : commit->last_index;
         } else if (r == RQ_ENOENT) {
                 (void) snprintf(problem, PAST_PROBLEM_BYTES, "no history is kept: enable it with `rqctl history on` or "
-                                "PUT /db/history. For earlier states, restore a backup");
+                                "PUT /db/history, at this database's URL. For earlier states, restore a backup");
         } else if (r == RQ_ECANCELED) {
                 say_oldest(f, problem);
         } else if (r == RQ_ECORRUPT) {

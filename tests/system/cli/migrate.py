@@ -130,7 +130,7 @@ def refused_files(c):
     for files, message in [({"01_b.sql": ""}, "the same number"), ({"R__v.sql": ""}, "repeatable"), ({"2_b.go": ""}, "only .sql"), ({"2_b/x.sql": ""}, "needs a file"),
                            ({"2.sql": "SELECT 1".encode("utf-16")}, "UTF-8"), ({"2.sql": "-- x\rDROP TABLE t"}, "end in CR"),
                            ({"1_a_down.sql": ""}, "may revert"), ({"2_a_down.sql": "DROP TABLE t"}, "may revert"), ({"2.sql.txt": ""}, "must end in .sql"),
-                           ({"2.sql": "-- migrate:down\n-- migrate:up"}, "must come before")]:
+                           ({"2.sql": "-- migrate:down\n-- migrate:up"}, "must come before"), ({"2_x-down.sql": "DELETE FROM t"}, "may revert")]:
         o.migrate(1, message, {**first, **files}, name)
     o.migrate(1, "no numbered", {}, name)
     o.migrate(1, "no database matches 'x*'", first, name + ",x*")
