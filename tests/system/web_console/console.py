@@ -226,6 +226,7 @@ def data_in_and_out(c):
         path = os.path.join(node.work_dir, name + ".csv")
         with open(path, "w", encoding="utf-8") as f:
             f.write(f'item,qty,price\n{name},3,4.5\ncups,"1,500",n/a\n')
+            f.write("" if numbers else "pens,2,1\n")  # so that the next load cannot be mistaken for this one
         b.nth("#load-file").send_keys(path)
         b.one(".first-rows", name)
         b.one(".preview input[name=numbers]").send_keys(numbers + "\t")
