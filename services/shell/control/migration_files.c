@@ -5,6 +5,7 @@
 #include <openssl/sha.h>
 #include <sys/stat.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/hex.h"
 #include "base/utf8.h"
@@ -153,6 +154,7 @@ static void check_direction(session *s, const migration_files *list, const migra
 
 bool migration_files_read(session *s, const char *directory, migration_files *list) {
         list_files(s, directory, list);
+        rq_assert(list->count == 0 || list->files != NULL);
         if (list->count > 0)
                 qsort(list->files, list->count, sizeof *list->files, compare_versions);
         for (size_t i = 0; i < list->count; i++) {

@@ -80,7 +80,7 @@ static bool filter(session *s, const char *patterns, selection *all) {
                         return false;
                 }
         all->count = kept_count;
-        return copy != NULL;
+        return copy != NULL; /* NOLINT(clang-analyzer-unix.Malloc): RQ_CLEANUP frees the copy */
 }
 
 static int compare_names(const void *a, const void *b) {

@@ -17,8 +17,6 @@ static rq_err send_state(ipc_link *link, Rq__AccessState state, const database_c
         state.default_is_read_only = catalog_has_switch(c, DEFAULT_DATABASE, DB_SETTING_READ_ONLY);
         state.catalog_index = c->index;
         state.only_new = first > 0;
-        state.concurrent = concurrent;
-        state.present = present;
         if (first == 0 && (c->default_switches & bit) != 0)
                 concurrent[state.n_concurrent++] = DEFAULT_DATABASE;
         for (size_t i = first; i < c->count; i++) {
@@ -28,8 +26,11 @@ static rq_err send_state(ipc_link *link, Rq__AccessState state, const database_c
                 if (e->state != DATABASE_DROPPED)
                         present[state.n_present++] = e->number;
         }
-        if (catalog_names_pack(c, first, &names) < 0 ||
-            rq_buf_reserve(&body, rq__access_state__get_packed_size(&state) + 1) < 0)
+        if (catalog_names_pack(c, first, &names) < 0)
+                return RQ_ENOMEM;
+        state.concurrent = concurrent;
+        state.present = present;
+        if (rq_buf_reserve(&body, rq__access_state__get_packed_size(&state) + 1) < 0)
                 return RQ_ENOMEM;
         body.size = rq__access_state__pack(&state, body.data);
         return ipc_link_send(link, IPC_ACCESS_STATE, 0, rq_buf_bytes(&body), rq_buf_bytes(&names));
