@@ -755,7 +755,8 @@ int main(int argc, char **argv) {
         if (c.s.http.database.name[0] != '\0' && (c.all || !takes_database(task))) {
                 if (!c.s.database_is_implied && !ignores_database(task, argv[words], c.s.http.database.name)) {
                         session_usage_error(&c.s, "%s takes neither --database nor a URL with /databases/%s. Pass "
-                                            "only the server's address", task->name, c.s.http.database.name);
+                                            "only the address of a node or of rq-proxy",
+                                            task->name, c.s.http.database.name);
                         return EXIT_OPTIONS;
                 }
                 c.s.http.database = (database_choice) {0};
