@@ -10,6 +10,7 @@
 #include "disk/catalog_file.h"
 #include "disk/compressor.h"
 #include "registry/slot.h"
+#include "sqlite/sqlite_memory.h"
 #include "storage/checkpoint.h"
 #include "transfer/cuts.h"
 
@@ -231,10 +232,18 @@ void registry_tick(registry *r, const record_header *last) {
         admit_deferred(r, DEFERRED_AT_ONCE); /* also while clients keep the queue long */
         blocked_slots_tick(r);
         closed_pages_expire(r, now_us);
+        if (!registry_is_crowded(r) && RQ_TAKE(r->has_closed, false)) /* else the next databases use the memory */
+                pool_task_wake(&r->trim);
         rq_task_post(&r->settle);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
+
+static uint32_t trim_task(void *arg) {
+        (void) arg;
+        sqlite_memory_trim();
+        return POOL_TASK_SLEEP;
+}
 
 static rq_err start_threads(registry *r) {
         const thread_pool_options openers = { "rq-open", OPEN_THREADS, STACK_BYTES, NULL };
@@ -246,6 +255,7 @@ static rq_err start_threads(registry *r) {
                 e = compressor_pool_new(&r->compressor);
         if (e >= 0)
                 e = thread_pool_new(&openers, &r->openers);
+        r->trim = (pool_task) { .pool = r->openers, .run = trim_task };
         return e < 0 ? e : thread_pool_new(&copiers, &r->copiers);
 }
 
@@ -282,6 +292,9 @@ void registry_close(registry *r) {
                 EACH_SLOT(lists[i], s)
                         if (!slot_is_default(s))
                                 slot_free(s);
+        pool_task_stop(&r->trim);
+        r->trim = (pool_task) {0};
+        r->has_closed = false;
         for (size_t i = 0; i < sizeof pools / sizeof pools[0]; i++)
                 *pools[i] = thread_pool_free(*pools[i]);
         rq_closep(&r->directory_fd);

@@ -313,6 +313,7 @@ static void on_opened(slot *s) {
 }
 
 static void on_closed(slot *s) {
+        s->registry->has_closed = true;
         rq_wake_done(&s->wake);
         if (s->phase == SLOT_PURGING)
                 slot_fail(s, "it is purged");
@@ -402,7 +403,6 @@ static void take_news(slot *s) {
 void slot_advance(slot *s) {
         if (s->phase == SLOT_DRAINING && s->durable_index >= s->submitted_index) {
                 transition(s, SLOT_ON_DURABLE);
-                s->trims = !registry_is_crowded(s->registry); /* else the next database uses the memory */
                 start_task(s, s->registry->openers, slot_close_task);
         } else if (s->phase == SLOT_LEAVING && s->evict_us != UINT64_MAX && s->entered_count == 0) {
                 forget_replaced(s);

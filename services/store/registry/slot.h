@@ -53,7 +53,6 @@ typedef struct slot {
         pool_task task;
         atomic_bool is_done, stop;
         atomic_int retried;       /* the error after which it tries again; RQ_OK: none */
-        bool trims;               /* it gives the allocator's free memory back after closing */
         rq_err result, logged;
         const char *damage;
         fork_copy copy;
@@ -67,6 +66,8 @@ struct registry {
         int directory_fd; /* -1: it isn't open */
         char *directory_path;
         thread_pool *writers, *checkpoints, *compressor, *openers, *copiers;
+        pool_task trim;   /* returns free memory to the system */
+        bool has_closed;  /* a database, since the last trim */
         bool after_crash, finishing;
 
         slot *main;                 /* slot 0 */

@@ -9,7 +9,6 @@
 #include "disk/state_file.h"
 #include "execute/crash.h"
 #include "log/log.h"
-#include "sqlite/sqlite_memory.h"
 
 enum { RETRY_MS = 2000 };
 
@@ -115,8 +114,6 @@ uint32_t slot_close_task(void *arg) {
         if (is_sound && (!is_written || io->sync_folder(io->context, s->db.options.folder_fd) == 0))
                 recover_mark_closed(s->db.options.folder_fd);
         rq_closep(&s->db.options.folder_fd);
-        if (s->trims)
-                sqlite_memory_trim();
         return finish(s, RQ_OK);
 }
 

@@ -80,7 +80,22 @@ def every_operation_on_all(c):
     check_data(c, copy.node, owners, "in the restored cluster")
 
 
+def databases_that_close_together_return_their_memory(c):
+    admin = harness.started(c)
+    names = [f"shop-{i}" for i in range(240)]    # all stay open
+    before = admin.node.pss_kib()
+    for name in names:
+        admin.json("PUT", "/databases/" + name)
+    for name in names:
+        admin.within(name).sql("CREATE TABLE t(v)")
+    admin.json("POST", "/db/history/forget")    # uses all at the same moment
+    grown = admin.node.pss_kib() - before
+    c.check(grown > 32 * 1024, f"open databases take memory: {grown} KiB")
+    wait_for("all databases to close", 120, lambda: admin.json("GET", "/status?key=store.databases")["open"] == 0, 1)
+    wait_for("their memory to be returned", 10, lambda: admin.node.pss_kib() - before < grown / 2)
+
+
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--databases", type=int, default=1100, help="at least 256")
-    sys.exit(cases.main([every_operation_on_all], cases.Case, parser.parse_args()))
+    sys.exit(cases.main([every_operation_on_all, databases_that_close_together_return_their_memory], cases.Case, parser.parse_args()))
