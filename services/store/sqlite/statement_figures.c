@@ -16,6 +16,7 @@
 #include "base/table.h"
 #include "base/utf8.h"
 #include "catalog_names.h"
+#include "core/slabs.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "log/log_flood.h"
@@ -31,6 +32,7 @@ typedef struct shape {
         uint32_t holders;
         char text[];
 } shape;
+_Static_assert(sizeof(shape) + SQL_SHAPE_BYTES_MAX <= SLAB_OBJECT_BYTES_MAX, "shapes are in slabs");
 
 typedef struct kept_slow {
         rq_list node;
@@ -49,21 +51,12 @@ struct statement_figures {
         rq_list shapes, slow;    /* slow: the oldest first */
         rq_log_limit slow_log;
         statement_figure others;
-        statement_figures *next_unused;
 };
-
-/* These outlive the memory of their open databases. Allocated singly, each would keep a freed page resident. */
-enum { BLOCK_DATABASES = 64 };
-typedef struct database_block {
-        struct database_block *next;
-        statement_figures databases[BLOCK_DATABASES];
-} database_block;
 
 typedef struct statement_table {
         pthread_mutex_t mutex;
         rq_table databases, by_text;
-        database_block *blocks;
-        statement_figures *unused;
+        slabs memory;                  /* of the entries of both */
         size_t idle_count, slow_count; /* idle: shapes without holders */
         uint64_t started_us, slow_us;
         uint64_t catalog_version;      /* of the last statement_figures_forget_purged() */
@@ -71,23 +64,14 @@ typedef struct statement_table {
         _Atomic uint64_t errors[2][ERROR_KINDS]; /* of reads, of writes; since the start */
 } statement_table;
 
-static void add_block(statement_table *table) {
-        database_block *block = malloc(sizeof *block);
-        if (block == NULL)
-                return;
-        block->next = RQ_TAKE(table->blocks, block);
-        for (statement_figures *d = block->databases; d < block->databases + BLOCK_DATABASES; d++)
-                d->next_unused = RQ_TAKE(table->unused, d);
-}
-
 static statement_figures *add_database(statement_table *table, uint64_t number, const char *name) {
-        if (table->unused == NULL)
-                add_block(table);
-        statement_figures *d = table->unused;
-        if (d == NULL || rq_table_put(&table->databases, number, d) < 0)
+        statement_figures *d = slabs_allocate(&table->memory, sizeof *d);
+        if (d == NULL || rq_table_put(&table->databases, number, d) < 0) {
+                slabs_free(d);
                 return NULL;
-        table->unused = d->next_unused;
-        *d = (statement_figures) { .table = table, .number = number };
+        }
+        d->table = table;
+        d->number = number;
         (void) snprintf(d->name, sizeof d->name, "%s", name);
         d->since_us = table->started_us;
         rq_list_init(&d->shapes);
@@ -103,10 +87,10 @@ rq_err statement_figures_new(uint64_t slow_us, bool show_values, statement_figur
                 return RQ_ENOMEM;
         table->slow_us = slow_us > 0 ? slow_us : UINT64_MAX;
         table->show_values = show_values;
+        slabs_init(&table->memory);
         table->started_us = rq_clock_wall_us();
         statement_figures *of_default = add_database(table, DEFAULT_DATABASE, DEFAULT_DATABASE_NAME);
         if (of_default == NULL) {
-                free(table->blocks);
                 free(table);
                 return RQ_ENOMEM;
         }
@@ -158,7 +142,7 @@ static void free_shape(shape *s) {
         rq_list_remove(&s->node);
         table->idle_count -= s->holders == 0;
         s->database->shape_count--;
-        free(s);
+        slabs_free(s);
 }
 
 static void drop_oldest_slow(statement_figures *d) {
@@ -175,7 +159,7 @@ static void free_database(statement_figures *d) {
                 free_shape(RQ_LIST_ENTRY(d->shapes.next, shape, node));
         while (d->slow_count > 0)
                 drop_oldest_slow(d);
-        d->next_unused = RQ_TAKE(d->table->unused, d);
+        slabs_free(d);
 }
 
 statement_figures *statement_figures_free(statement_figures *all) {
@@ -185,8 +169,6 @@ statement_figures *statement_figures_free(statement_figures *all) {
         statement_figures *d;
         for (size_t cursor = 0; (d = rq_table_next(&table->databases, &cursor, NULL)) != NULL;)
                 free_database(d);
-        while (table->blocks != NULL)
-                free(RQ_TAKE(table->blocks, table->blocks->next));
         rq_table_done(&table->databases);
         rq_table_done(&table->by_text);
         (void) pthread_mutex_destroy(&table->mutex);
@@ -311,9 +293,9 @@ static shape *add(statement_figures *d, uint64_t key, const char *text, size_t s
                 trim_database(d);
         if (table->idle_count >= STATEMENT_FIGURES_IDLE_MAX)
                 trim_node(table);
-        shape *s = d->shape_count < STATEMENT_FIGURES_MAX ? calloc(1, sizeof *s + size + 1) : NULL;
+        shape *s = d->shape_count < STATEMENT_FIGURES_MAX ? slabs_allocate(&table->memory, sizeof *s + size + 1) : NULL;
         if (s == NULL || rq_table_put(&table->by_text, key, s) < 0) {
-                free(s);
+                slabs_free(s);
                 return NULL;
         }
         memcpy(s->text, text, size);
