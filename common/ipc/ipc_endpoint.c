@@ -191,9 +191,11 @@ ipc_listener *ipc_listener_free(ipc_listener *listener) {
         return NULL;
 }
 
+/* The pause grows slowly, so that it adds little to the time that the other service takes to start. */
 static void connector_retry(ipc_connector *connector) {
+        const uint64_t next_us = connector->retry_us + connector->retry_us / 16;
         rq_timer_set(&connector->retry, connector->retry_us);
-        connector->retry_us = connector->retry_us * 2 > RETRY_US_MAX ? RETRY_US_MAX : connector->retry_us * 2;
+        connector->retry_us = next_us < RETRY_US_MAX ? next_us : RETRY_US_MAX;
 }
 
 static void on_connector_closed(void *owner, ipc_link *link) {

@@ -127,29 +127,19 @@ rq_err database_directory_next_fork(int databases_fd, const database_catalog *c,
         return r;
 }
 
-static bool read_position(const files_io *io, int databases_fd, const char *name, store_state *ret_position) {
-        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
-        RQ_CLEANUP(rq_closep) int fd = openat(databases_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        state_file state;
-        if (fd < 0 || state_file_read(io, fd, &state, &problem) < 0)
-                return false;
-        *ret_position = state.position;
-        return true;
-}
-
 bool database_directory_position(int databases_fd, uint64_t number, store_state *ret_position) {
         char name[DATABASE_DIRECTORY_BYTES];
         database_directory_name(number, "", name);
-        return read_position(&files_io_kernel, databases_fd, name, ret_position);
+        return state_file_position(databases_fd, name, ret_position);
 }
 
-void database_directories_raise(const files_io *io, int databases_fd, store_state *position) {
+void database_directories_raise(int databases_fd, store_state *position) {
         DIR *listing = open_listing(databases_fd, ".");
         if (listing == NULL)
                 return;
         for (const char *name; (name = next_name(listing)) != NULL;) {
                 store_state found;
-                if (read_position(io, databases_fd, name, &found) && found.index > position->index)
+                if (state_file_position(databases_fd, name, &found) && found.index > position->index)
                         *position = found;
         }
         (void) closedir(listing);

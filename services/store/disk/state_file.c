@@ -208,8 +208,8 @@ rq_err state_file_decode(rq_bytes bytes, state_file *ret_state, size_t *ret_offs
         return RQ_OK;
 }
 
-static rq_err read_all(const files_io *io, int folder_fd, rq_buf *ret_bytes) {
-        RQ_CLEANUP(rq_closep) int fd = io->open(io->context, folder_fd, STATE_FILE_NAME, O_RDONLY);
+static rq_err read_all(const files_io *io, int folder_fd, const char *path, rq_buf *ret_bytes) {
+        RQ_CLEANUP(rq_closep) int fd = io->open(io->context, folder_fd, path, O_RDONLY);
         RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
         size_t size = 0;
         rq_err r;
@@ -231,7 +231,7 @@ static rq_err read_all(const files_io *io, int folder_fd, rq_buf *ret_bytes) {
 rq_err state_file_read(const files_io *io, int folder_fd, state_file *ret_state, rq_buf *ret_problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
         size_t offset = 0;
-        rq_err r = read_all(io, folder_fd, &bytes);
+        rq_err r = read_all(io, folder_fd, STATE_FILE_NAME, &bytes);
         if (r == RQ_ENOENT)
                 return r;
         if (r < 0) {
@@ -249,6 +249,18 @@ rq_err state_file_read(const files_io *io, int folder_fd, state_file *ret_state,
                                      "seeded anew",
                                      STATE_FILE_NAME, offset);
         return r;
+}
+
+bool state_file_position(int parent_fd, const char *directory, store_state *ret_position) {
+        RQ_CLEANUP(rq_buf_done) rq_buf path = {0}, bytes = {0};
+        state_file state;
+        size_t offset;
+        if (rq_buf_printf(&path, "%s/" STATE_FILE_NAME, directory) < 0 ||
+            read_all(&files_io_kernel, parent_fd, (const char *) path.data, &bytes) < 0 ||
+            state_file_decode(rq_buf_bytes(&bytes), &state, &offset) < 0)
+                return false;
+        *ret_position = state.position;
+        return true;
 }
 
 rq_err state_file_write(const files_io *io, int folder_fd, const state_file *state) {

@@ -39,6 +39,8 @@ rq_err state_file_decode(rq_bytes bytes, state_file *ret_state, size_t *ret_offs
 
 /* Errors: RQ_ENOENT, RQ_EIO, RQ_ENOMEM, and those of decoding, with a sentence. */
 rq_err state_file_read(const files_io *io, int folder_fd, state_file *ret_state, rq_buf *ret_problem);
+/* The position in a subdirectory's file. False: it cannot be read. */
+bool state_file_position(int parent_fd, const char *directory, store_state *ret_position);
 
 /* Errors: those of files_io_replace. */
 rq_err state_file_write(const files_io *io, int folder_fd, const state_file *state);

@@ -23,7 +23,7 @@ rq_err store_open_databases(store *s) {
         s->furthest = (store_state) {0};
         if (router_is_active(s->router)) {
                 s->furthest = s->db->state;
-                database_directories_raise(&files_io_kernel, registry_directory_fd(s->registry), &s->furthest);
+                database_directories_raise(registry_directory_fd(s->registry), &s->furthest);
         }
         return RQ_OK;
 }
