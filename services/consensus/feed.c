@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "compare/digests.h"
 #include "compare/stuck.h"
 #include "consensus.pb-c.h"
 #include "log/log_fields.h"
@@ -153,7 +154,7 @@ static bool may_wait(consensus *c, uint64_t now_us) {
         const raft *r = driver_raft(c->driver);
         const stream *s = driver_stream(c->driver);
         bool idle = raft_role_of(r) != RAFT_LEADER && driver_pending_count(c->driver) == 0 &&
-                    driver_read_count(c->driver) == 0;
+                    driver_read_count(c->driver) == 0 && !digests_are_awaited(c->digests, now_us);
         return idle && s->said_commit && now_us - c->feed->fed_at_us < PUT_OFF_US &&
                raft_appliable_of(r) - s->next < PUT_OFF_ENTRIES;
 }

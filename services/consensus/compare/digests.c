@@ -24,6 +24,7 @@ enum {
         PATIENCE_US    = 30 * 1000 * 1000,  /* for this node's own store to answer */
         AGAIN_US       = 60 * 1000 * 1000,  /* after a piece that came to nothing */
         ANSWER_US      = 5 * 1000 * 1000,   /* for the digest of the member that differs; then it is asked again */
+        NEXT_PIECE_US  = 100 * 1000,        /* how long the next piece of a full comparison is expected */
 };
 #define IDLE_US (UINT64_C(24) * 3600 * 1000 * 1000) /* while nothing is written: a disk may change by itself */
 
@@ -42,6 +43,7 @@ struct digests {
         raft_index databases_until;
         raft_index latest_index;              /* of the last piece of any kind */
         uint64_t pieces;
+        uint64_t awaited_until_us;
         bool quiet;                           /* when the last pass was through, nothing else had been written */
         struct {
                 raft_index index;
@@ -110,6 +112,8 @@ static void follow(digests *d, const Rq__Digest *said, rq_bytes next, uint64_t n
         d->pieces = 0;
 }
 
+bool digests_are_awaited(const digests *d, uint64_t now_us) { return now_us < d->awaited_until_us; }
+
 rq_err digests_on_digest(consensus *c, const ipc_frame *frame) {
         digests *d = c->digests;
         const uint64_t now_us = rq_clock_mono_us();
@@ -118,6 +122,7 @@ rq_err digests_on_digest(consensus *c, const ipc_frame *frame) {
                 return RQ_EPROTO;
         const outcome_mark mark = { .index = said->index, .hash = said->hash };
         if (said->tag != 0) {
+                d->awaited_until_us = now_us + NEXT_PIECE_US;
                 comparison_on_digest(c, said, frame->payload);
                 if (said->hash != 0)
                         divergence_on_digest(c->divergence, mark);

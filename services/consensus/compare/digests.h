@@ -21,6 +21,8 @@ digests *digests_free(digests *d);         /* accepts NULL, returns it */
 
 /* A digest from the store. Errors: RQ_EPROTO: close the link. */
 rq_err digests_on_digest(consensus *c, const ipc_frame *frame);
+/* Whether some node runs a full comparison (comparison.h), which waits for this store at every piece. */
+bool digests_are_awaited(const digests *d, uint64_t now_us);
 
 void digests_turn(consensus *c);
 uint64_t digests_deadline_us(const consensus *c); /* UINT64_MAX: none */
