@@ -141,6 +141,32 @@ def loads_that_swap_the_file(c):
     same(c, brief(read(admin, start)), [*expected, ("a", "RELOAD")], "after a crash")
 
 
+def large_loads_between_failovers(c):
+    """As loads_that_swap_the_file, through the proxy and the webhook."""
+    cluster = c.started(3, c.flags(databases="*"))
+    front = Caller(rqproxy.started(c, list(cluster)))
+    create(front, "a")
+    index = front.within("a").sql("CREATE TABLE large AS SELECT zeroblob(12e6)", params="raft_index")["raft_index"]
+    file = front.within("a").request("GET", "/db/backup").body
+    live, expected = Follower(front, now(front)), []
+    for path, body in ((f"/db/restore?as_of={index}", None), ("/db/load", file)):
+        leader = cluster.leader()
+        front.within("a").json("POST", path, body)
+        leader.kill_tree()
+        insert(front, "a", len(expected))
+        expected += [("a", "RELOAD"), ("a", len(expected))]
+        leader.start()
+        leader.wait_ready(120)
+    c.check(any(node.log_says("finished the replacement of the database file") for node in cluster), "the file is large enough")
+    live.wait(expected[-1])
+    same(c, brief(live.lines), expected, "through the proxy")
+
+    def delivered():
+        return brief({line["index"]: line for line in c.webhook.changes() if line["index"] > index}.values())
+    wait_for("the webhook", 120, lambda: expected[-1] in delivered(), pause=1)
+    same(c, delivered(), expected, "the webhook")
+
+
 def first_write_of_a_cluster(c):
     for write, expected in ((lambda admin: None, []), (lambda admin: admin.sql(TABLE), [("default", "missing")])):
         admin = started(c, enable=False)
@@ -381,7 +407,7 @@ def webhook_reports_gaps(c):
 
 
 TESTS = [life_of_databases, first_write_of_a_cluster, gaps_stop_no_other_database, more_drops_than_the_catalog_keeps, access_and_limits, random_writes_and_a_failover,
-         loads_that_swap_the_file, every_kind_of_write_and_crashes, closed_databases_stay_closed,
+         loads_that_swap_the_file, large_loads_between_failovers, every_kind_of_write_and_crashes, closed_databases_stay_closed,
          a_node_that_got_a_snapshot, large_rows_and_server_sent_events, a_database_that_cannot_continue, webhook_reports_gaps]
 
 
