@@ -142,7 +142,7 @@ static bool refused(exchange *ex, const Rq__Changes *m) {
         }
         unsigned status = ex->params.has_branch ? explain_for_branch(m, words) : explain_for_undo(m, words);
         if (status == 0 && of_plan && r->last_index > m->applied_index) {
-                (void) snprintf(words, sizeof words, "this node has no entry %llu yet: its last one is %llu",
+                (void) snprintf(words, sizeof words, "this node has no entry %llu yet: the database's last is %llu",
                                 (unsigned long long) r->last_index, (unsigned long long) m->applied_index);
                 status = 400;
         } else if (status == 0 && of_plan && m->outcome < RQ__CHANGES__OUTCOME__PLAN_PART) {
