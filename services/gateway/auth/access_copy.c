@@ -29,12 +29,15 @@ static void set_announced(access_copy *copy, uint64_t index, bool is_enabled) {
 }
 
 void access_copy_announce(access_copy *copy, const Rq__AccessState *state) {
-        copy->is_damaged = state->damaged;
-        if (state->damaged)
-                (void) snprintf(copy->damage, sizeof copy->damage,
-                                "a service of this node is not available, nothing was done: %s", state->damage);
         copy->is_store_behind =
                 (state->catching_up || state->damaged) && copy->is_enabled && state->index < copy->announced_index;
+        /* A store without any access catalog was emptied, and would report that the users' tables don't exist. */
+        copy->is_damaged = state->damaged || (copy->is_store_behind && state->index == 0);
+        if (copy->is_damaged)
+                (void) snprintf(copy->damage, sizeof copy->damage,
+                                "a service of this node is not available, nothing was done: %s",
+                                state->damaged ? state->damage
+                                               : "rq-store has yet to catch up with the users in the log");
         if (!copy->is_store_behind)
                 set_announced(copy, state->index, state->enabled);
 }

@@ -11,7 +11,7 @@ typedef enum copy_state {
         COPY_CURRENT,
         COPY_LOADING, /* the store has announced a catalog that is not here yet */
         COPY_STALE,   /* no leader has confirmed it within -access-staleness */
-        COPY_DAMAGED, /* the store serves nothing: its data is being replaced, or is another cluster's */
+        COPY_DAMAGED, /* the store serves nothing: its data is missing or being replaced, or is another cluster's */
 } copy_state;
 
 typedef struct access_copy {

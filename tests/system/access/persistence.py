@@ -414,6 +414,7 @@ def an_older_node_never_serves_protected_data(c):
 
 def a_socket_outlives_a_store_that_replays_its_user(c):
     admin = harness.started(c, 2, flags=["-raft-snap-int", "1h", "-access-staleness", "10m"])
+    admin.request("POST", "/snapshot")    # the store restarts with access control, but without this user
     token = admin.json("PUT", "/databases/shop", {"owner": "shop"})["owner"]["token"]
     owner = admin.using(harness.bearer(token)).within("shop")
     owner.sql("CREATE TABLE t(x)")

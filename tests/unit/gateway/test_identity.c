@@ -105,7 +105,9 @@ static void test_a_replay_does_not_take_the_copy_back(void **state) {
         bench *b = *state;
         change(b, 6, 0);
         access_copy_confirm(&b->copy, 0);
-        access_copy_announce(&b->copy, &(Rq__AccessState) { .catching_up = true });
+        access_copy_announce(&b->copy, &(Rq__AccessState) { .catching_up = true }); /* it was emptied */
+        assert_int_equal(access_copy_state(&b->copy, SECOND_US), COPY_DAMAGED);
+        access_copy_announce(&b->copy, &(Rq__AccessState) { .index = 5, .enabled = true, .catching_up = true });
         assert_int_equal(access_copy_take(&b->copy, catalog_at(b, 5, PRIVILEGE_SELECT), true), RQ_OK);
         assert_int_equal(b->copy.catalog->n_tokens, 0);
         assert_int_equal(access_copy_state(&b->copy, SECOND_US), COPY_CURRENT);
