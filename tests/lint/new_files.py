@@ -8,6 +8,8 @@ import tempfile
 
 # Every rename is detected, however many files a commit touches.
 CHANGES = ["--name-status", "-z", "--find-renames", "-l0", "--diff-filter=DR"]
+# The lines of C that change when files move: includes of the project's headers, and include guards.
+PATH_LINES = '^#(include "|(ifndef|define) RQ_[A-Z0-9_]+_H$)'
 
 
 class UnknownHistory(Exception):
@@ -58,5 +60,14 @@ def created_after(root: pathlib.Path, base: str) -> list[str]:
 
 
 def unchanged_since(root: pathlib.Path, commit: str) -> set[str]:
-    """The files that still have the path and content that they had in this commit. Raises UnknownHistory."""
-    return set(fields(git(root, "ls-tree", "-r", "-z", "--name-only", commit))) - set(fields(git(root, "diff", "--name-only", "--no-renames", "-z", commit)))
+    """The files that still have the content that they had in this commit, except for PATH_LINES. They may have moved. Raises UnknownHistory."""
+    unchanged = set(fields(git(root, "ls-tree", "-r", "-z", "--name-only", commit)))
+    words = iter(fields(git(root, "diff", "--numstat", "-z", "--find-renames", "-l0", "--ignore-matching-lines=" + PATH_LINES, commit)))
+    for word in words:
+        added, deleted, name = word.split("\t", 2)
+        source, target = (name, name) if name else (next(words), next(words))
+        if source in unchanged:
+            unchanged.remove(source)
+            if added == deleted == "0":
+                unchanged.add(target)
+    return unchanged

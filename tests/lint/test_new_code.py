@@ -135,6 +135,19 @@ def clang_tidy_can_omit_released_files(root):
     expect("only changed files are checked", code == 1 and "edited.c" in output and "added.c" in output and "released.c" not in output, output)
 
 
+def a_move_is_no_change(root):
+    def header(directory, name):
+        return '#ifndef RQ_{0}_H\n#define RQ_{0}_H\n#include "{0}/other.h"\n'.format(directory) + "int %s(void);\n" % name * 20 + "#endif\n"
+
+    repository(root)
+    write(root, {"A/%s.h" % name: header("A", name) for name in ("moved", "edited")} | {"user.h": header("A", "user")})
+    release = commit(root)
+    new_files.git(root, "mv", "A", "B")
+    write(root, {"B/moved.h": header("B", "moved"), "B/edited.h": header("B", "edited") + "int more;\n", "user.h": header("B", "user")})
+    found = new_files.unchanged_since(root, release) - set(OLD)
+    expect("new paths, includes and guards are no change", found == {"B/moved.h", "user.h"}, found)
+
+
 def clang_tidy_can_omit_the_analyzer(root):
     base = repository(root)
     write(root, {"c/bad.c": BAD_HEADER + BAD_C})
@@ -158,6 +171,7 @@ def main():
         directory = pathlib.Path(name).resolve()
         age_follows_a_file(directory / "ages")
         clang_tidy_can_omit_released_files(directory / "release")
+        a_move_is_no_change(directory / "moves")
         clang_tidy_can_omit_the_analyzer(directory / "analyzer")
         an_archive_has_the_files_of_its_checkout(directory / "files")
         skipped = tools_judge_new_files_only(directory / "tools")
