@@ -76,7 +76,7 @@ typedef enum record_proposers {
         PROPOSED_BY_CLIENTS, /* other services may also propose it */
 } record_proposers;
 
-/* One row of the table in record.c. What a body needs in addition is in services/consensus/membership/features.c. */
+/* One row of the table in record.c. What a body needs in addition is in services/consensus/admission/features.c. */
 typedef struct record_kind_info {
         uint32_t level;       /* the lowest feature level that may get it; of an unknown kind UINT32_MAX */
         uint32_t rules_level; /* from this level on, it carries the cluster's level, whose rules apply; 0: never */

@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "condition.h"
-#include "folder.h"
 #include "log/log.h"
 #include "membership/join_check.h"
 #include "membership/recovery.h"
 #include "membership/restored.h"
 #include "service.h"
 #include "service/service.h"
+#include "startup/directory.h"
+#include "status/condition.h"
 
 enum {
         STATUS_INTERVAL_US = 2000000,
@@ -30,7 +30,7 @@ typedef struct state {
 
 static void tell_status(state *s) {
         char text[CONDITION_BYTES];
-        if (strcmp(consensus_condition(s->consensus, text), s->told) == 0)
+        if (strcmp(condition_text(consensus_parts(s->consensus)->condition, text), s->told) == 0)
                 return;
         memcpy(s->told, text, sizeof text);
         rq_service_ready(s->service, "%s", text);
@@ -39,7 +39,8 @@ static void tell_status(state *s) {
 static void on_tick(void *arg) {
         state *s = arg;
         tell_status(s);
-        rq_timer_set(&s->tick, consensus_knows_leader(s->consensus) ? STATUS_INTERVAL_US : NO_LEADER_US);
+        rq_timer_set(&s->tick,
+                     node_leader(consensus_parts(s->consensus)->node) != 0 ? STATUS_INTERVAL_US : NO_LEADER_US);
 }
 
 static void on_stopped(void *arg) {
@@ -116,7 +117,7 @@ static rq_err next(void *arg, const rq_config *config, rq_buf *problem) {
         const state *s = arg;
         consensus_config c;
         rq_err r = consensus_config_read(config, &c);
-        if (r >= 0 && c.joins && folder_was_always_alone(s->consensus))
+        if (r >= 0 && c.joins && directory_was_always_alone(consensus_parts(s->consensus)->directory))
                 return rq_buf_append_text(problem, "this node has a cluster of its own, and join names another one. "
                                                    "Take join away, or empty the data directory to join without its "
                                                    "data") < 0 ? RQ_ENOMEM : RQ_ECONFIG;

@@ -1,8 +1,10 @@
-/* The service as a whole. Joins the parts, and has the turn in which they work. */
+/* A consensus node as a whole: creates the parts, and opens the directory and the sockets. */
 #ifndef RQ_CONSENSUS_SERVICE_H
 #define RQ_CONSENSUS_SERVICE_H
 
-#include "node/consensus.h"
+#include "node/parts.h"
+
+typedef struct consensus consensus;
 
 /* Errors (logged): RQ_ECONFIG, RQ_ECORRUPT and the like. */
 rq_err consensus_new(const consensus_options *options, consensus **ret_consensus);
@@ -13,5 +15,7 @@ void consensus_stop(consensus *c);
 
 /* Reads files again that may have changed: certificates. */
 void consensus_reload(consensus *c);
+
+const parts *consensus_parts(const consensus *c);
 
 #endif

@@ -14,6 +14,7 @@ import re
 import sys
 import itertools
 
+import consensus_rules
 import gateway_rules
 import project_files
 
@@ -138,7 +139,8 @@ def comments_say_who_acts():
 
 # From top to bottom; the service's own files stand above all of them.
 ROOMS = {
-    "consensus": ["membership", "compare", "snapshot", "node", "peer", "io", "core", "raft"],
+    "consensus": ["commands", "node", "status", "leadership", "startup", "requests", "replication", "admission", "storage", "membership",
+                  "compare", "snapshot", "witness", "cluster", "context", "peer", "io", "core", "raft"],
     "store": ["status", "snapshots", "change_readers", "replication", "state", "retention", "requests",
               "registry", "read", "database", "branches", "transactions", "apply", "load", "undo_released", "undo", "execute", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
@@ -152,8 +154,7 @@ ROOMS = {
 FILES = {
     "store": ["main", "service", "dispatch", "watchdog", "databases"],
     "gateway": ["main", "service", "dispatch", "links"],
-    "consensus": ["main", "service", "condition", "dispatch", "handover", "members", "folder", "write_check", "node_state", "status", "probes", "relay", "purge", "feed", "shipping",
-                  "storage", "room"],
+    "consensus": ["main", "service"],
 }
 
 
@@ -203,6 +204,11 @@ def versions_have_one_home():
         found = [m for m in VERSION_COMPARED.finditer(text) if m[1] not in known]
         for m in [*found, *VERSION_DEFINED.finditer(text)]:
             check(False, f"{rel(path)}:{text.count(chr(10), 0, m.start()) + 1}: name this version in one of {', '.join(VERSION_HEADERS)}")
+
+
+def consensus_has_parts():
+    found = consensus_rules.problems(consensus_rules.read_sources(ROOT / "services/consensus"))
+    check(not found, "\n".join(f"services/consensus/{line}" for line in found))
 
 
 def gateway_has_layers():
@@ -569,7 +575,7 @@ def error_codes_are_documented() -> None:
 
 
 def main():
-    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
+    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, consensus_has_parts, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
                  flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
                  references_resolve, a_fact_stands_once, links_lead_somewhere, pages_that_are_named, python_names, error_codes_are_documented, openapi_is_the_api):
         rule()

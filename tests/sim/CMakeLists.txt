@@ -5,10 +5,10 @@ add_executable(rq-sim check_bounds.c check_commit.c check_election.c check_insta
                check_reads.c check_requests.c check_store.c check_witness.c clients.c copies.c disk.c duels.c events.c faults.c main.c net.c node.c node_disk.c shell.c
                steps.c store.c store_horizon.c store_outcomes.c store_snapshots.c trace.c world.c
                ${production}/snapshot/rebase.c ${production}/snapshot/snapshot_in.c ${production}/snapshot/snapshot_out.c
-               ${production}/snapshot/snapshot_verdict.c ${production}/snapshot/reseed.c ${production}/compare/stuck.c ${production}/compare/divergence.c ${production}/node/log_release.c ${production}/node/plan_writes.c
-               ${production}/membership/old_copies.c ${production}/membership/twins.c ${production}/node/starts.c
-               ${production}/node/witness_log.c ${production}/snapshot/position.c ${production}/peer/peer_seal.c
-  ${production}/node/horizon.c ${production}/node/origin.c ${production}/peer/peer_horizon.c
+               ${production}/snapshot/snapshot_verdict.c ${production}/snapshot/reseed.c ${production}/compare/stuck.c ${production}/compare/divergence.c ${production}/cluster/log_release.c ${production}/storage/plan_writes.c
+               ${production}/membership/old_copies.c ${production}/membership/twins.c ${production}/membership/starts.c
+               ${production}/witness/witness_log.c ${production}/snapshot/position.c ${production}/peer/peer_seal.c
+  ${production}/requests/horizon.c ${production}/context/origin.c ${production}/peer/peer_horizon.c
   ${production}/peer/peer_outcomes.c ${production}/peer/peer_snapshot.c)
 target_include_directories(rq-sim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_include_directories(rq-sim PRIVATE $<TARGET_PROPERTY:rq_consensus_parts,INTERFACE_INCLUDE_DIRECTORIES>)

@@ -9,10 +9,10 @@
 
 /* The store may switch from now on, and a start after that must know where the log continues. */
 void check_install_ordered(world *w, const sim_node *n) {
-        const consensus *c = &n->shell->c;
+        const node_context *c = &n->shell->c;
         base_file found = {0};
         const rq_err r = base_file_load(c->o.io, c->o.dir_fd, &found);
-        if (r >= 0 && found.index != snapshot_receipt_base(c->receipt)->index)
+        if (r >= 0 && found.index != snapshot_receipt_base(n->shell->receipt)->index)
                 world_fail(w, "install", "node %u has its store switch before its disk has the snapshot's base",
                            n->number);
         base_file_done(&found);

@@ -74,7 +74,7 @@ static bool settled(const world *w) {
                     n->store.now.applied != checks_commit(w) ||
                     n->durable != node_shadow_last(n) || n->durable != checks_commit(w))
                         return false;
-                if (stuck_is_here(&n->shell->c))
+                if (stuck_is_here(n->shell->stuck))
                         return false;
                 if (first != NULL && first->store.now.digest != n->store.now.digest)
                         return false;

@@ -112,7 +112,7 @@ uint64_t clients_ask(world *w, unsigned node_number, bool write, driver_read_lev
         }
         world_plan(w, w->tuning.timeout_us + GRACE_US, (event) { .type = EVENT_OVERDUE, .node = TRACE_NOBODY,
                 .number = number });
-        node_wake(w, n);
+        node_plan_turn(w, n);
         return number;
 }
 

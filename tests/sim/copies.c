@@ -17,7 +17,7 @@ enum {
 
 /* --- what production's functions call --------------------------------------- */
 
-void consensus_start_anew(consensus *c) {
+void node_restart(node_context *c) {
         (void) c;
         rq_assert(false); /* nobody is told anything */
 }
@@ -43,7 +43,7 @@ void copies_on_pong(world *w, const event *e) {
         if (other->paused_until_us > w->now_us)
                 world_plan(w, other->paused_until_us - w->now_us, *e);
         else
-                twins_on_pong(&n->shell->c, other->id, e->number);
+                twins_on_pong(n->shell->twins, other->id, e->number);
 }
 
 /* --- nodes ------------------------------------------------------------------- */
@@ -53,7 +53,7 @@ static void say_address(char *out, size_t size, unsigned number) {
 }
 
 void copies_node_started(world *w, sim_node *n) {
-        consensus *c = &n->shell->c;
+        node_context *c = &n->shell->c;
         const raft *r = driver_raft(n->driver);
         const founding f = {
                 .identity = c->identity, .hardstate.term = raft_term_of(r), .log.last_index = raft_trail_of(r)->last,
@@ -63,27 +63,28 @@ void copies_node_started(world *w, sim_node *n) {
                 return;
         say_address(addresses[n->number], sizeof addresses[n->number], n->number);
         c->o.config.raft_addr = addresses[n->number];
-        c->copies = old_copies_new();
-        c->twins = twins_new();
-        rq_assert(c->copies != NULL && c->twins != NULL && old_copies_load(c) >= 0);
-        old_copies_count_start(c, &f);
-        rq_assert(old_copies_own_start(c)->number > 0);
+        n->shell->copies = calloc(1, old_copies_part.size);
+        n->shell->twins = calloc(1, twins_part.size);
+        rq_assert(n->shell->copies != NULL && n->shell->twins != NULL && twins_init(n->shell->twins, c) >= 0);
+        rq_assert(old_copies_init(n->shell->copies, c, n->shell->twins) >= 0 && old_copies_load(n->shell->copies) >= 0);
+        old_copies_count_start(n->shell->copies, &f);
+        rq_assert(old_copies_own_start(n->shell->copies)->number > 0);
         w->copies.begun_us[n->number] = rq_clock_mono_us();
 }
 
 void copies_node_ended(sim_node *n) {
-        free(n->shell->c.copies);
-        free(n->shell->c.twins);
-        n->shell->c.copies = NULL;
-        n->shell->c.twins = NULL;
+        free(n->shell->copies);
+        free(n->shell->twins);
+        n->shell->copies = NULL;
+        n->shell->twins = NULL;
 }
 
 static peers_start judge(world *w, unsigned by, unsigned whom) {
         const sim_node *other = w->nodes[whom];
-        peer_hello hello = { .disk_uuid = other->disk_uuid, .start = *old_copies_own_start(&other->shell->c) };
+        peer_hello hello = { .disk_uuid = other->disk_uuid, .start = *old_copies_own_start(other->shell->copies) };
         peer_old_copy told;
         say_address(hello.raft_addr, sizeof hello.raft_addr, whom);
-        const peers_start verdict = old_copies_on_start(&w->nodes[by]->shell->c, &hello, &told);
+        const peers_start verdict = old_copies_on_start(w->nodes[by]->shell->copies, &hello, &told);
         if (verdict == PEERS_START_OLD_COPY)
                 world_fail(w, "copies", "node %u tells node %u that it has an older copy of its folder", by, whom);
         if (verdict == PEERS_START_GOOD)
@@ -147,7 +148,7 @@ static void call(world *w, folder_copy *copy, unsigned at) {
                 hello.start.earlier[i] = (uint32_t) copy->starts.earlier[i];
         if (at == copy->of || !w->nodes[at]->up || may_have_moved(w, copy, at))
                 return;
-        switch (old_copies_on_start(&w->nodes[at]->shell->c, &hello, &told)) {
+        switch (old_copies_on_start(w->nodes[at]->shell->copies, &hello, &told)) {
         case PEERS_START_GOOD:
                 world_fail(w, "copies", "node %u lets in a copy of node %u, which takes its place", at, copy->of);
                 break;

@@ -55,7 +55,7 @@ static void play_transfer(world *w) {
         switch (d->step++) {
         case 0:
                 (void) driver_transfer(w->nodes[d->target]->driver, w->nodes[d->rival]->id);
-                node_wake(w, w->nodes[d->target]);
+                node_plan_turn(w, w->nodes[d->target]);
                 plan_step(w, hops(w, 3));
                 break;
         case 1:
@@ -158,7 +158,7 @@ static void configure(world *w, unsigned by, unsigned only_voter) {
                         rq_uuid_equal(&target.members[i].disk_uuid, &w->nodes[only_voter]->disk_uuid);
         }
         (void) driver_configure(w->nodes[by]->driver, &target);
-        node_wake(w, w->nodes[by]);
+        node_plan_turn(w, w->nodes[by]);
 }
 
 /* It has logged that it is no voter any more, and doesn't know yet that this is committed. */
@@ -232,7 +232,7 @@ static void change_learner(world *w) {
         }
         if (faults_may_configure(w, w->nodes[leader], &target))
                 (void) driver_configure(w->nodes[leader]->driver, &target);
-        node_wake(w, w->nodes[leader]);
+        node_plan_turn(w, w->nodes[leader]);
 }
 
 static void play_late_member(world *w) {

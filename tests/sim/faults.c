@@ -159,7 +159,7 @@ static void stop_politely(world *w, sim_node *n) {
         n->stopping = true;
         n->disturbed_us = w->now_us;
         driver_stop(n->driver);
-        node_wake(w, n);
+        node_plan_turn(w, n);
         world_plan(w, 1000 + world_random(w, 200000), (event) { .type = EVENT_RESTART, .node = (uint8_t) n->number,
                 .tag = n->incarnation });
 }
@@ -263,7 +263,7 @@ static void transfer(world *w) {
                 if (!w->nodes[i]->up || w->nodes[i]->seen_role != RAFT_LEADER)
                         continue;
                 (void) driver_transfer(w->nodes[i]->driver, world_chance(w, 300) ? 0 : to->id);
-                node_wake(w, w->nodes[i]);
+                node_plan_turn(w, w->nodes[i]);
         }
 }
 
@@ -335,7 +335,7 @@ static void configure(world *w) {
                         .index = voters_of(&target),
                         .note = r < 0 ? rq_err_text(r) : NULL,
                 });
-                node_wake(w, n);
+                node_plan_turn(w, n);
         }
 }
 

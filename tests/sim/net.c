@@ -204,7 +204,7 @@ void net_on_link(world *w, const event *e) {
                 .count = class });
         if (class == NET_SNAPSHOT)
                 shell_on_link(w->nodes[from], w->nodes[to]->id, true);
-        node_wake(w, w->nodes[from]);
+        node_plan_turn(w, w->nodes[from]);
 }
 
 void net_break(world *w, unsigned from, unsigned to, net_class class) {

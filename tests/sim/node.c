@@ -6,9 +6,9 @@
 #include "base/cleanup.h"
 #include "core/compaction.h"
 #include "membership/old_copies.h"
-#include "node/log_release.h"
-#include "node/plan_writes.h"
-#include "node/witness_log.h"
+#include "cluster/log_release.h"
+#include "storage/plan_writes.h"
+#include "witness/witness_log.h"
 #include "node_parts.h"
 #include "world.h"
 
@@ -159,7 +159,7 @@ static raft_index released_past_who_is_behind(const world *w, const sim_node *n)
                 released = held;
         if (m == NULL || m->count < 2 || log_catalog_bytes(&n->catalog) > w->tuning.log_kept_bytes)
                 return released;
-        const raft_index needless = log_release_index(&n->shell->c);
+        const raft_index needless = log_release_index(n->shell->release);
         return needless < released ? needless : released;
 }
 
@@ -192,9 +192,9 @@ static void compact(world *w, sim_node *n) {
                 checkpoint = n->seen_commit;
         size_t drop = compaction_count(lasts, catalog->segment_count, checkpoint);
         if (n->witness && w->tuning.snapshots) {
-                drop = witness_log_droppable(&n->shell->c, catalog, false);
+                drop = witness_log_droppable(n->shell->release, catalog, false);
                 if (drop > 0)
-                        check_witness_drops(w, n, lasts[drop - 1], witness_log_is_full(&n->shell->c));
+                        check_witness_drops(w, n, lasts[drop - 1], witness_log_is_full(n->shell->release));
         }
         for (; drop > 0; drop--) {
                 const log_catalog_segment *oldest = &catalog->segments[0];
@@ -396,7 +396,7 @@ void node_send_answers(world *w, sim_node *n) {
 
 /* --- the turn ------------------------------------------------------------------------ */
 
-void node_wake(world *w, sim_node *n) {
+void node_plan_turn(world *w, sim_node *n) {
         if (n->turn_planned || !n->up)
                 return;
         n->turn_planned = true;
@@ -407,7 +407,7 @@ void node_wake(world *w, sim_node *n) {
 void node_wake_if_waiting(world *w, unsigned from, unsigned to) {
         const connection *c = &w->net.connections[from][to][NET_BULK];
         if (c->queued_bytes == 0 && w->nodes[from]->up)
-                node_wake(w, w->nodes[from]);
+                node_plan_turn(w, w->nodes[from]);
 }
 
 static void set_timer(world *w, sim_node *n) {
@@ -430,7 +430,7 @@ void node_on_timer(world *w, sim_node *n, uint64_t at_us) {
         if (at_us != n->timer_at_us)
                 return;
         n->timer_at_us = UINT64_MAX;
-        node_wake(w, n);
+        node_plan_turn(w, n);
 }
 
 static void observe(world *w, sim_node *n) {
@@ -528,7 +528,7 @@ void node_receive(world *w, sim_node *n, unsigned from, packet *p) {
         case PACKET_RAFT:
                 trace_message(w, n->number, from, &p->message, true);
                 if (w->tuning.copies)
-                        old_copies_take_promise(&n->shell->c, &p->message);
+                        old_copies_take_promise(n->shell->copies, &p->message);
                 r = driver_receive(n->driver, &p->message, rq_bytes_of(p->data, p->size), node_now_us(w, n));
                 if (r == RQ_EPROTO || r == RQ_ECORRUPT)
                         world_fail(w, "protocol", "node %u refuses a message of type %d from node %u: %s", n->number,
@@ -547,7 +547,7 @@ void node_receive(world *w, sim_node *n, unsigned from, packet *p) {
         }
         if (p->kind >= PACKET_SNAPSHOT_OFFER)
                 shell_receive(n, p);
-        node_wake(w, n);
+        node_plan_turn(w, n);
 }
 
 void node_peer_down(world *w, unsigned node_number, unsigned peer, bool refused) {
@@ -557,5 +557,5 @@ void node_peer_down(world *w, unsigned node_number, unsigned peer, bool refused)
         world_trace(w, (trace_record) { .event = TRACE_PEER_DOWN, .node = (uint8_t) node_number, .peer = (uint8_t) peer,
                 .flag = refused });
         driver_peer_down(n->driver, w->nodes[peer]->id, refused);
-        node_wake(w, n);
+        node_plan_turn(w, n);
 }

@@ -109,7 +109,7 @@ uint64_t node_now_us(const world *w, const sim_node *n);
 uint64_t node_wall_us(const world *w, const sim_node *n);
 
 /* Plans a turn. */
-void node_wake(world *w, sim_node *n);
+void node_plan_turn(world *w, sim_node *n);
 void node_wake_if_waiting(world *w, unsigned from, unsigned to); /* there is room on the connection again */
 
 void node_on_turn(world *w, sim_node *n);

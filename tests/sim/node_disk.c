@@ -43,7 +43,7 @@ sim_node *node_new(world *w, unsigned number) {
 
 static void folder_is_closed(sim_node *n) {
         if (n->shell != NULL)
-                snapshot_sends_close(n->shell->c.sends);
+                snapshot_sends_close(n->shell->sends);
         log_batch_close(&n->batch);
         n->batch = (log_batch) { .place = { .fd = -1 }, .hard = { .fd = -1 } };
         log_catalog_done(&n->catalog);
@@ -133,7 +133,7 @@ static rq_err open_folder(world *w, sim_node *n, folder *f) {
         const log_io *io = disk_io(n->disk);
         identity self;
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
-        rq_err r = snapshot_receipt_finish_rebase(n->shell->c.receipt, &n->disk_uuid);
+        rq_err r = snapshot_receipt_finish_rebase(n->shell->receipt, &n->disk_uuid);
         f->problem = "a log that was being begun anew can't be";
         if (r >= 0) {
                 r = identity_load(io, 0, &self);
@@ -276,7 +276,7 @@ static rq_err open_all(world *w, sim_node *n, const char **ret_problem) {
                 r = open_writer(w, n, &f);
                 f.problem = "the writer doesn't take the log";
                 n->catalog = RQ_TAKE(f.log.catalog, (log_catalog) {0});
-                snapshot_sends_open(n->shell->c.sends, &f.log.configurations, &(rq_buf) {0});
+                snapshot_sends_open(n->shell->sends, &f.log.configurations, &(rq_buf) {0});
         }
         if (r >= 0)
                 r = read_shadow(w, n, &f);
@@ -329,7 +329,7 @@ void node_start(world *w, sim_node *n) {
         n->effects_left = UINT32_MAX;
         net_node_started(w, n->number);
         store_linked(w, n);
-        node_wake(w, n);
+        node_plan_turn(w, n);
 }
 
 void node_close_folder(world *w, sim_node *n) {
@@ -339,8 +339,8 @@ void node_close_folder(world *w, sim_node *n) {
                         (void) log_batch_perform(&n->batch, items, n->items.size / sizeof *items);
         }
         n->rebasing = true;
-        n->rebase_index = snapshot_receipt_base(n->shell->c.receipt)->index;
-        n->rebase_term = snapshot_receipt_base(n->shell->c.receipt)->term;
+        n->rebase_index = snapshot_receipt_base(n->shell->receipt)->index;
+        n->rebase_term = snapshot_receipt_base(n->shell->receipt)->term;
         size_t writes = n->writes.size;
         folder_is_closed(n);
         n->writes.size = writes; /* what was asked for may be on the disk */
@@ -360,7 +360,7 @@ rq_err node_open_folder(world *w, sim_node *n) {
                 return r;
         }
         store_linked(w, n);
-        node_wake(w, n);
+        node_plan_turn(w, n);
         return RQ_OK;
 }
 
@@ -507,7 +507,7 @@ void node_on_disk(world *w, sim_node *n) {
         n->writing = r >= 0 && enospc;
         if (r >= 0)
                 node_begin_batch(w, n);
-        node_wake(w, n);
+        node_plan_turn(w, n);
 }
 
 void node_space_is_back(sim_node *n) {

@@ -8,9 +8,9 @@
 #include "base/clock.h"
 #include "consensus.pb-c.h"
 #include "log/log_fields.h"
-#include "node/clocks.h"
-#include "node/horizon.h"
-#include "node/log_release.h"
+#include "cluster/clocks.h"
+#include "requests/horizon.h"
+#include "cluster/log_release.h"
 #include "node_parts.h"
 #include "snapshot/position.h"
 #include "world.h"
@@ -22,7 +22,7 @@ enum { LINK_US = 30, TASK_US = 40, LATE_TASK_US = 600 * 1000 };
 
 /* Opaque there, and a shell here. */
 static shell *shell_of_peers(peers *p) { return (shell *) (void *) p; }
-static shell *shell_of_consensus(const consensus *c) { return (shell *) (void *) (uintptr_t) c; }
+static shell *shell_of_consensus(const node_context *c) { return (shell *) (void *) (uintptr_t) c; }
 
 uint64_t __wrap_rq_clock_mono_us(void);
 void __wrap_rq_random_bytes(void *data, size_t size);
@@ -58,7 +58,7 @@ void rq_task_post(rq_task *task) {
         world *w = world_running();
         for (unsigned i = 0; i < w->node_count; i++) {
                 shell *s = w->nodes[i]->shell;
-                if (task->pending || s == NULL || task->arg != (void *) s->c.receipt)
+                if (task->pending || s == NULL || task->arg != (void *) s->receipt)
                         continue;
                 task->pending = true;
                 s->rebase = task;
@@ -106,18 +106,24 @@ char *rq_log_field_text(char *buf, size_t size, const char *name, const char *va
         return buf;
 }
 
-void consensus_wake(consensus *c) {
+void node_wake(node_context *c) {
         shell *s = shell_of_consensus(c);
-        node_wake(s->w, s->n);
+        node_plan_turn(s->w, s->n);
 }
 
-const member *members_find(const consensus *c, raft_id id) {
+const member *node_find_member(const node_context *c, raft_id id) {
         const membership *m = driver_membership(c->driver, NULL);
         return m != NULL ? membership_find(m, id) : NULL;
 }
 
+const char *node_member_name(const node_context *c, raft_id id) {
+        const member *m = node_find_member(c, id);
+        return m != NULL ? m->node_id : "?";
+}
+
 /* As folder_leave() and folder_reopen() of folder.c. */
-static void leave_folder(consensus *c, const char *why) {
+static void leave_folder(void *arg, const char *why) {
+        node_context *c = arg;
         shell *s = shell_of_consensus(c);
         driver_end(c->driver, why);
         node_send_answers(s->w, s->n);
@@ -126,7 +132,8 @@ static void leave_folder(consensus *c, const char *why) {
         c->driver = NULL;
 }
 
-static void reopen_folder(consensus *c) {
+static void reopen_folder(void *arg) {
+        node_context *c = arg;
         shell *s = shell_of_consensus(c);
         s->reopen_failed = node_open_folder(s->w, s->n) < 0;
         c->driver = s->n->driver;
@@ -288,13 +295,6 @@ rq_err peers_send_refuted(peers *p, const peer_refuted *refuted) {
                            NULL, 0);
 }
 
-/* Among the callbacks of the comparison; no simulated node sends clocks. */
-void clocks_on_clock(void *arg, const struct peer_clock *said) {
-        (void) arg;
-        (void) said;
-        rq_assert(false);
-}
-
 rq_err peers_send_released(peers *p, const peer_released *released) {
         uint8_t body[PEER_RELEASED_BYTES];
         peer_released_encode(released, body);
@@ -333,7 +333,7 @@ uint16_t ipc_link_protocol_minor(const ipc_link *link) {
         return IPC_PROTOCOL_MINOR;
 }
 
-void store_stream_open(consensus *c, const stream_fetch *fetch) {
+void store_stream_open(node_context *c, const stream_fetch *fetch) {
         shell *s = shell_of_consensus(c);
         s->n->store.may_misfit = true;
         rq_put_u64(s->n->store.stream_id.bytes, rq_rng_next(&s->w->rng));
@@ -341,13 +341,13 @@ void store_stream_open(consensus *c, const stream_fetch *fetch) {
 }
 
 /* From here on its store serves nothing, see shell_is_refuted(). */
-void store_stream_refuted(consensus *c) {
+void store_stream_refuted(node_context *c) {
         const shell *s = shell_of_consensus(c);
-        if (c->store_refuted)
+        if (c->store.refuted)
                 faults_on_refuted(s->w, s->n);
 }
 
-bool shell_is_refuted(const sim_node *n) { return n->shell != NULL && n->shell->c.store_refuted; }
+bool shell_is_refuted(const sim_node *n) { return n->shell != NULL && n->shell->c.store.refuted; }
 
 void shell_take_marks(sim_node *n) {
         shell *s = n->shell;
@@ -358,12 +358,12 @@ void shell_take_marks(sim_node *n) {
                 if (marks->v[i].index > s->marks_told) {
                         /* The model has one running hash, whose marks are spread over three databases. */
                         const database_mark mark = { marks->v[i].index % 3, marks->v[i].index, marks->v[i].hash };
-                        divergence_on_marks(s->c.divergence, &mark, 1);
+                        divergence_on_marks(s->divergence, &mark, 1);
                         s->marks_told = marks->v[i].index;
                 }
         for (size_t i = 0; i < digests->count; i++)
                 if (digests->v[i].index > s->digests_told) {
-                        divergence_on_digest(s->c.divergence, digests->v[i]);
+                        divergence_on_digest(s->divergence, digests->v[i]);
                         s->digests_told = digests->v[i].index;
                 }
 }
@@ -379,14 +379,14 @@ static void on_stuck(shell *s, rq_bytes packed) {
         Rq__Stuck *body = rq__stuck__unpack(NULL, packed.size, packed.data);
         rq_assert(body != NULL);
         if (driver_stream(s->c.driver)->state == STREAM_OPEN && body->index > driver_stream(s->c.driver)->applied)
-                stuck_on_store(&s->c, body->index, body->why);
+                stuck_on_store(s->stuck, body->index, body->why);
         rq__stuck__free_unpacked(body, NULL);
 }
 
 rq_err shell_tell_store(sim_node *n) {
         shell *s = n->shell;
         return s->linked && driver_stream(n->driver)->state == STREAM_OPEN
-                       ? stuck_tell_store(&s->c, ipc_connector_link(s->c.store))
+                       ? stuck_tell_store(s->stuck, ipc_connector_link(s->c.store.connector))
                        : RQ_OK;
 }
 
@@ -457,23 +457,23 @@ void shell_on_said(sim_node *n, const event *e) {
                 bool dies = false;
                 rq_err r = RQ_OK;
                 switch (f->type) {
-                case IPC_SNAPSHOT_HEAD: r = snapshot_sends_on_head(s->c.sends, &frame); break;
-                case IPC_SNAPSHOT_CHUNK: r = snapshot_sends_on_chunk(s->c.sends, &frame); break;
-                case IPC_SNAPSHOT_FAILED: r = snapshot_sends_on_failed(s->c.sends, &frame); break;
+                case IPC_SNAPSHOT_HEAD: r = snapshot_sends_on_head(s->sends, &frame); break;
+                case IPC_SNAPSHOT_CHUNK: r = snapshot_sends_on_chunk(s->sends, &frame); break;
+                case IPC_SNAPSHOT_FAILED: r = snapshot_sends_on_failed(s->sends, &frame); break;
                 case IPC_INSTALL_STATE:
                         dies = may_die(s, BASE_EFFECTS);
-                        r = snapshot_receipt_on_state(s->c.receipt, &frame);
+                        r = snapshot_receipt_on_state(s->receipt, &frame);
                         break;
                 case IPC_FETCH: store_fetch_again(s->w, n); break;
                 case IPC_STUCK: on_stuck(s, frame.body); break;
-                case IPC_HORIZON: r = horizon_on_request(&s->c, &frame); break;
-                case IPC_VISIBLE: r = horizon_on_visible(&s->c, &frame); break;
+                case IPC_HORIZON: r = horizon_on_request(s->horizon, &frame); break;
+                case IPC_VISIBLE: r = horizon_on_visible(s->horizon, &frame); break;
                 default: rq_assert(false);
                 }
                 if (r < 0)
                         world_fail(s->w, "protocol", "node %u: a frame of its store is refused: %s", n->number,
                                    rq_err_text(r));
-                node_wake(s->w, n);
+                node_plan_turn(s->w, n);
                 if (dies)
                         die_if_dead(s->w, n);
         }
@@ -496,25 +496,25 @@ void shell_store_down(sim_node *n) {
         s->link_number++;
         if (n->driver != NULL)
                 driver_store_gone(n->driver);
-        s->c.last_fetch = (stream_fetch) {0};
+        s->c.store.last_fetch = (stream_fetch) {0};
         store_consensus_down(n);
-        snapshot_sends_store_gone(s->c.sends);
-        snapshot_receipt_store_gone(s->c.receipt);
+        snapshot_sends_store_gone(s->sends);
+        snapshot_receipt_store_gone(s->receipt);
 }
 
 /* As on_fetch(). */
 bool shell_on_fetch(sim_node *n, const stream_fetch *fetch) {
-        if (snapshot_receipt_on_fetch(n->shell->c.receipt, fetch->from - 1, fetch->applied_term)) {
+        if (snapshot_receipt_on_fetch(n->shell->receipt, fetch->from - 1, fetch->applied_term)) {
                 driver_store_gone(n->driver);
                 return true;
         }
-        stuck_on_fetch(&n->shell->c);
+        stuck_on_fetch(n->shell->stuck);
         if (n->shell->w->tuning.compares) {
                 const peer_profile profile = { .digest = 1, .sqlite_version = "3" };
-                divergence_on_fetch(n->shell->c.divergence, &profile);
+                divergence_on_fetch(n->shell->divergence, &profile);
                 n->shell->marks_told = n->shell->digests_told = 0;
         }
-        n->shell->c.last_fetch = *fetch;
+        n->shell->c.store.last_fetch = *fetch;
         return false;
 }
 
@@ -523,7 +523,7 @@ bool shell_on_fetch(sim_node *n, const stream_fetch *fetch) {
 /* As storage_open(). */
 void shell_take_driver(sim_node *n) {
         n->shell->c.driver = n->driver;
-        n->shell->c.release->heard = n->shell->c.release->given_up = 0;
+        n->shell->release->heard = n->shell->release->given_up = 0;
 }
 
 void shell_start(world *w, sim_node *n) {
@@ -540,15 +540,23 @@ void shell_start(world *w, sim_node *n) {
         s->c.identity = (identity) { .disk_uuid = n->disk_uuid, .database_id = w->database_id };
         s->c.raft_id = n->id;
         s->c.peers = (peers *) (void *) s;
-        s->c.store = (ipc_connector *) (void *) s;
-        const snapshot_folder folder = { .leave = leave_folder, .reopen = reopen_folder };
-        s->c.release = calloc(1, sizeof *s->c.release);
-        s->c.positions = positions_new();
-        s->c.horizon = horizon_new();
-        rq_assert(s->c.release != NULL && s->c.positions != NULL && s->c.horizon != NULL);
-        rq_assert(snapshot_sends_new(&s->c, &s->c.sends) >= 0 &&
-                  snapshot_receipt_new(&s->c, &folder, &s->c.receipt) >= 0 && stuck_new(&s->c.stuck) >= 0 &&
-                  divergence_new(&s->c, &s->c.divergence) >= 0);
+        s->c.store.connector = (ipc_connector *) (void *) s;
+        s->c.reopener = (node_reopener) { .close = leave_folder, .open = reopen_folder, .arg = &s->c };
+        s->c.lifecycle = (lifecycle) { LIFECYCLE_MEMBER, LIFECYCLE_RUNNING };
+        s->sends = calloc(1, snapshot_sends_part.size);
+        rq_assert(s->sends != NULL && snapshot_sends_init(s->sends, &s->c) >= 0);
+        s->receipt = calloc(1, snapshot_receipt_part.size);
+        rq_assert(s->receipt != NULL && snapshot_receipt_init(s->receipt, &s->c, s->sends) >= 0);
+        s->stuck = calloc(1, stuck_part.size);
+        rq_assert(s->stuck != NULL && stuck_init(s->stuck, &s->c) >= 0);
+        s->divergence = calloc(1, divergence_part.size);
+        rq_assert(s->divergence != NULL && divergence_init(s->divergence, &s->c) >= 0);
+        s->release = calloc(1, log_release_part.size);
+        rq_assert(s->release != NULL && log_release_init(s->release, &s->c) >= 0);
+        s->positions = calloc(1, positions_part.size);
+        rq_assert(s->positions != NULL && positions_init(s->positions, &s->c) >= 0);
+        s->horizon = calloc(1, horizon_part.size);
+        rq_assert(s->horizon != NULL && horizon_init(s->horizon, &s->c) >= 0);
 }
 
 void shell_end(sim_node *n) {
@@ -557,64 +565,71 @@ void shell_end(sim_node *n) {
                 return;
         copies_node_ended(n);
         n->shell = NULL;
-        s->c.sends = snapshot_sends_free(s->c.sends);
-        s->c.receipt = snapshot_receipt_free(s->c.receipt);
-        s->c.stuck = stuck_free(s->c.stuck);
-        s->c.divergence = divergence_free(s->c.divergence);
-        free(s->c.release);
-        free(s->c.positions);
-        free(s->c.horizon);
+        snapshot_sends_part.done(s->sends);
+        free(s->sends);
+        snapshot_receipt_part.done(s->receipt);
+        free(s->receipt);
+        free(s->stuck);
+        divergence_part.done(s->divergence);
+        free(s->divergence);
+        free(s->release);
+        free(s->positions);
+        free(s->horizon);
         free(s);
+}
+
+static lifecycle_state process_state(const sim_node *n) {
+        if (n->storage_failed)
+                return n->stopping ? LIFECYCLE_ABORTING : LIFECYCLE_RESTARTING;
+        return n->stopping ? LIFECYCLE_STOPPING : LIFECYCLE_RUNNING;
 }
 
 void shell_turn(sim_node *n) {
         shell *s = n->shell;
-        s->c.stopping = n->stopping;
-        s->c.storage_failed = n->storage_failed;
+        s->c.lifecycle.process = process_state(n);
         /* While faults go on, a snapshot may be too old when it has come; in the end they have to be enough. */
         s->c.o.config.log_held_bytes = s->w->healed ? UINT64_MAX : s->w->tuning.log_held_bytes;
-        snapshot_sends_turn(s->c.sends);
-        positions_turn(&s->c);
-        snapshot_receipt_turn(s->c.receipt);
-        stuck_turn(&s->c);
-        horizon_turn(&s->c);
+        snapshot_sends_part.step(s->sends);
+        positions_part.step(s->positions);
+        snapshot_receipt_part.step(s->receipt);
+        stuck_part.step(s->stuck);
+        horizon_part.step(s->horizon);
         if (s->w->tuning.compares)
-                divergence_turn(s->c.divergence);
+                divergence_part.step(s->divergence);
         if (s->w->tuning.snapshots)
-                log_release_turn(&s->c);
+                log_release_part.step(s->release);
 }
 
 uint64_t shell_after_us(const sim_node *n) {
-        uint64_t due_us = snapshot_sends_deadline_us(n->shell->c.sends),
-                 receipt_us = snapshot_receipt_deadline_us(n->shell->c.receipt);
+        uint64_t due_us = snapshot_sends_part.deadline_us(n->shell->sends),
+                 receipt_us = snapshot_receipt_part.deadline_us(n->shell->receipt);
         uint64_t now_us = __wrap_rq_clock_mono_us();
         if (receipt_us < due_us)
                 due_us = receipt_us;
-        if (stuck_deadline_us(&n->shell->c) < due_us)
-                due_us = stuck_deadline_us(&n->shell->c);
-        if (horizon_deadline_us(&n->shell->c) < due_us)
-                due_us = horizon_deadline_us(&n->shell->c);
-        if (n->shell->w->tuning.compares && divergence_deadline_us(n->shell->c.divergence) < due_us)
-                due_us = divergence_deadline_us(n->shell->c.divergence);
+        if (stuck_part.deadline_us(n->shell->stuck) < due_us)
+                due_us = stuck_part.deadline_us(n->shell->stuck);
+        if (horizon_part.deadline_us(n->shell->horizon) < due_us)
+                due_us = horizon_part.deadline_us(n->shell->horizon);
+        if (n->shell->w->tuning.compares && divergence_part.deadline_us(n->shell->divergence) < due_us)
+                due_us = divergence_part.deadline_us(n->shell->divergence);
         if (due_us == UINT64_MAX)
                 return UINT64_MAX;
         return due_us > now_us ? (due_us - now_us) / n->shell->w->tuning.snapshot_pace + 1 : 0;
 }
 
 raft_index shell_held(const sim_node *n) {
-        return snapshot_sends_held(n->shell->c.sends, log_catalog_bytes(&n->catalog));
+        return snapshot_sends_held(n->shell->sends, log_catalog_bytes(&n->catalog));
 }
 
 /* As members.c. */
 static rq_err on_offer(shell *s, const peer_snapshot_offer *offer, rq_bytes payload) {
-        if (members_find(&s->c, offer->from) == NULL && raft_leader_of(driver_raft(s->c.driver)) != offer->from)
+        if (node_find_member(&s->c, offer->from) == NULL && raft_leader_of(driver_raft(s->c.driver)) != offer->from)
                 return RQ_OK;
-        return snapshot_receipt_on_offer(s->c.receipt, offer, payload);
+        return snapshot_receipt_on_offer(s->receipt, offer, payload);
 }
 
 /* To the callbacks that peers would call. */
 static rq_err receive_comparison(shell *s, packet_kind kind, rq_bytes body, rq_bytes payload) {
-        const peers_outcomes to = divergence_peers(&s->c);
         peer_profile profile;
         peer_outcomes outcomes;
         peer_refuted refuted;
@@ -623,20 +638,20 @@ static rq_err receive_comparison(shell *s, packet_kind kind, rq_bytes body, rq_b
         if (kind == PACKET_PROFILE) {
                 r = peer_profile_decode(body, payload, &profile);
                 if (r >= 0)
-                        to.on_profile(to.arg, &profile);
+                        divergence_on_profile(s->divergence, &profile);
         } else if (kind == PACKET_OUTCOMES || kind == PACKET_DIGESTS) {
                 r = peer_outcomes_decode(body, payload, &outcomes);
                 outcomes.content = kind == PACKET_DIGESTS;
                 if (r >= 0)
-                        to.on_outcomes(to.arg, &outcomes);
+                        divergence_on_outcomes(s->divergence, &outcomes);
         } else if (kind == PACKET_REFUTED) {
                 r = peer_refuted_decode(body, &refuted);
                 if (r >= 0)
-                        to.on_refuted(to.arg, &refuted);
+                        divergence_on_refuted(s->divergence, &refuted);
         } else if (kind == PACKET_RELEASED) {
                 r = peer_released_decode(body, &released);
                 if (r >= 0)
-                        to.on_released(to.arg, &released);
+                        log_release_on_released(s->release, &released);
         }
         return r;
 }
@@ -664,8 +679,7 @@ void shell_receive(sim_node *n, const packet *p) {
         peer_obstacle obstacle;
         peer_horizon about_horizon;
         rq_err r = RQ_OK;
-        s->c.stopping = n->stopping;
-        s->c.storage_failed = n->storage_failed;
+        s->c.lifecycle.process = process_state(n);
         switch (p->kind) {
         case PACKET_SNAPSHOT_OFFER:
                 r = peer_snapshot_offer_decode(body, payload, &offer);
@@ -675,27 +689,27 @@ void shell_receive(sim_node *n, const packet *p) {
         case PACKET_SNAPSHOT_CHUNK:
                 r = peer_snapshot_chunk_decode(body, payload, &chunk);
                 if (r >= 0)
-                        snapshot_receipt_on_chunk(s->c.receipt, &chunk, payload);
+                        snapshot_receipt_on_chunk(s->receipt, &chunk, payload);
                 break;
         case PACKET_SNAPSHOT_REPLY:
                 r = peer_snapshot_reply_decode(body, &reply);
                 if (r >= 0)
-                        snapshot_sends_on_reply(s->c.sends, &reply);
+                        snapshot_sends_on_reply(s->sends, &reply);
                 break;
         case PACKET_SNAPSHOT_WANTED:
                 r = peer_snapshot_wanted_decode(body, &wanted);
                 if (r >= 0)
-                        snapshot_sends_on_wanted(s->c.sends, &wanted);
+                        snapshot_sends_on_wanted(s->sends, &wanted);
                 break;
         case PACKET_OBSTACLE:
                 r = peer_obstacle_decode(body, &obstacle);
                 if (r >= 0)
-                        stuck_on_obstacle(&s->c, &obstacle);
+                        stuck_on_obstacle(s->stuck, &obstacle);
                 break;
         case PACKET_HORIZON:
                 r = peer_horizon_decode(body, &about_horizon);
                 if (r >= 0)
-                        horizon_on_peer(&s->c, &about_horizon);
+                        horizon_on_peer(s->horizon, &about_horizon);
                 break;
         default:
                 r = receive_comparison(s, p->kind, body, payload);
@@ -708,7 +722,7 @@ void shell_receive(sim_node *n, const packet *p) {
 
 void shell_on_link(sim_node *n, raft_id to, bool up) {
         if (n->shell != NULL)
-                snapshot_sends_on_link(n->shell->c.sends, to, up);
+                snapshot_sends_on_link(n->shell->sends, to, up);
 }
 
 void shell_on_rebase(world *w, sim_node *n) {

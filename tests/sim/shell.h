@@ -7,7 +7,7 @@
 
 #include "events.h"
 #include "net.h"
-#include "node/store_stream.h"
+#include "context/store_stream.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
 #include "compare/divergence.h"
@@ -17,7 +17,16 @@ typedef struct world world;
 typedef struct sim_node sim_node;
 
 typedef struct shell {
-        consensus c;             /* first: production's functions get a pointer to it */
+        node_context c;             /* first: production's functions get a pointer to it */
+        struct snapshot_sends *sends;
+        struct snapshot_receipt *receipt;
+        struct stuck *stuck;
+        struct divergence *divergence;
+        struct log_release *release;
+        struct positions *positions;
+        struct horizon *horizon;
+        struct old_copies *copies;
+        struct twins *twins;
         world *w;
         sim_node *n;
         rq_task *rebase;         /* posted */

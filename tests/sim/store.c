@@ -92,7 +92,7 @@ void store_die(world *w, sim_node *n, bool machine) {
         }
         if (n->up) {
                 shell_store_down(n);
-                node_wake(w, n);
+                node_plan_turn(w, n);
         }
         check_store_died(w, n);
 }
@@ -125,7 +125,7 @@ static void fetch(world *w, sim_node *n) {
                                    driver_stream(n->driver)->misfit);
         if (s->stuck != 0)
                 shell_say_stuck(n, s->stuck);
-        node_wake(w, n);
+        node_plan_turn(w, n);
 }
 
 void store_linked(world *w, sim_node *n) {
@@ -348,5 +348,5 @@ void store_on_applied(world *w, sim_node *n, const event *e) {
         shell_take_marks(n);
         world_trace(w, (trace_record) { .event = TRACE_APPLIED, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
                 .index = s->now.applied });
-        node_wake(w, n);
+        node_plan_turn(w, n);
 }

@@ -1,12 +1,10 @@
 #include "compare/comparison.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/clock.h"
 #include "catalog.h"
 #include "compare/digest_cursor.h"
-#include "compare/divergence.h"
 #include "digest_entry.h"
 #include "log/log.h"
 
@@ -45,6 +43,9 @@ typedef struct difference {
 } difference;
 
 struct comparison {
+        node_context *node;
+        const struct divergence *divergence;
+
         comparison_state state;
         const char *problem;            /* with FAILED */
         uint64_t tag, began_us, ended_us;
@@ -66,46 +67,34 @@ struct comparison {
         difference differences[DIFFERENCES_MAX];
 };
 
-comparison *comparison_new(void) { return calloc(1, sizeof(comparison)); }
-
-comparison *comparison_free(comparison *p) {
-        if (p == NULL)
-                return NULL;
-        rq_buf_done(&p->from);
-        rq_buf_done(&p->next);
-        free(p);
-        return NULL;
-}
-
-static void end(comparison *p, const char *problem) {
+static void end(struct comparison *p, const char *problem) {
         p->state = problem == NULL ? COMPARISON_DONE : COMPARISON_FAILED;
         p->problem = problem;
         p->ended_us = rq_clock_mono_us();
 }
 
-void comparison_begin(consensus *c) {
-        if (c->comparison->state != COMPARISON_RUNS)
-                comparison_restart(c);
+void comparison_begin(struct comparison *p) {
+        if (p->state != COMPARISON_RUNS)
+                comparison_restart(p);
 }
 
-void comparison_restart(consensus *c) {
-        comparison *p = c->comparison;
+void comparison_restart(struct comparison *p) {
         rq_buf_done(&p->from);
         rq_buf_done(&p->next);
-        *p = (comparison) { .state = COMPARISON_RUNS, .bytes_max = PIECE_BYTES, .began_us = rq_clock_mono_us() };
+        *p = (struct comparison) { .node = p->node, .divergence = p->divergence, .state = COMPARISON_RUNS,
+                                   .bytes_max = PIECE_BYTES, .began_us = rq_clock_mono_us() };
         do
                 rq_random_bytes(&p->tag, sizeof p->tag);
         while (p->tag == 0);
-        const membership *m = c->unformed || c->removed ? NULL : driver_membership(c->driver, NULL);
+        const membership *m = node_is_member(p->node) ? node_members(p->node) : NULL;
         if (m == NULL)
                 end(p, "this node is in no cluster");
-        else if (m->count > 1 && driver_feature_level(c->driver) < DIGESTS_LEVEL)
+        else if (m->count > 1 && driver_feature_level(p->node->driver) < DIGESTS_LEVEL)
                 end(p, "some node is of version 0.1, which can't compare: upgrade it first");
-        consensus_wake(c);
+        node_wake(p->node);
 }
 
-void comparison_on_digest(consensus *c, const Rq__Digest *said, rq_bytes next) {
-        comparison *p = c->comparison;
+void comparison_on_digest(struct comparison *p, const Rq__Digest *said, rq_bytes next) {
         if (p->state != COMPARISON_RUNS || said->tag != p->tag || p->asked_us == 0 || p->index != 0)
                 return;
         if (digest_cursor_advance(&p->next, said, next) < 0) {
@@ -121,7 +110,7 @@ void comparison_on_digest(consensus *c, const Rq__Digest *said, rq_bytes next) {
         p->name.number = said->database;
         (void) snprintf(p->name.database, sizeof p->name.database, "%s", said->database_name);
         (void) snprintf(p->name.table, sizeof p->name.table, "%s", said->table[0] != '\0' ? said->table : schema);
-        consensus_wake(c);
+        node_wake(p->node);
 }
 
 /* --- who says what ------------------------------------------------------------ */
@@ -137,21 +126,19 @@ typedef struct answers_of_piece {
         bool complete;
 } answers_of_piece;
 
-static bool is_silent(const comparison *p, raft_id id) {
+static bool is_silent(const struct comparison *p, raft_id id) {
         for (size_t i = 0; i < p->silent_count; i++)
                 if (p->silent[i] == id)
                         return true;
         return false;
 }
 
-void comparison_pass_over(consensus *c, raft_id id) {
-        comparison *p = c->comparison;
+void comparison_pass_over(struct comparison *p, raft_id id) {
         if (p->state == COMPARISON_RUNS && !is_silent(p, id) && p->silent_count < MEMBERSHIP_COUNT_MAX)
                 p->silent[p->silent_count++] = id;
 }
 
-static void gather(const consensus *c, const membership *m, answers_of_piece *ret) {
-        const comparison *p = c->comparison;
+static void gather(const struct comparison *p, const membership *m, answers_of_piece *ret) {
         *ret = (answers_of_piece) { .complete = true };
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
@@ -159,7 +146,7 @@ static void gather(const consensus *c, const membership *m, answers_of_piece *re
                 if (m->members[i].witness)
                         continue;
                 ret->databases++;
-                if (id == c->raft_id || divergence_digest_of(c->divergence, id, p->index, &hash)) {
+                if (id == p->node->raft_id || divergence_digest_of(p->divergence, id, p->index, &hash)) {
                         ret->v[ret->count].id = id;
                         ret->v[ret->count].hash = hash;
                         ret->v[ret->count++].voter = m->members[i].voter;
@@ -169,14 +156,14 @@ static void gather(const consensus *c, const membership *m, answers_of_piece *re
         }
 }
 
-static void note_silent(consensus *c, const membership *m, const answers_of_piece *a) {
+static void note_silent(struct comparison *p, const membership *m, const answers_of_piece *a) {
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 bool said = m->members[i].witness; /* it has nothing to say */
                 for (size_t k = 0; k < a->count; k++)
                         said = said || a->v[k].id == id;
                 if (!said)
-                        comparison_pass_over(c, id);
+                        comparison_pass_over(p, id);
         }
 }
 
@@ -184,7 +171,7 @@ static bool is_same(const table_name *a, const table_name *b) {
         return a->number == b->number && strcmp(a->table, b->table) == 0;
 }
 
-static difference *difference_of(comparison *p) {
+static difference *difference_of(struct comparison *p) {
         difference *last = p->difference_count > 0 ? &p->differences[p->difference_count - 1] : NULL;
         if (last != NULL && is_same(&last->name, &p->name))
                 return last;
@@ -215,7 +202,7 @@ static outcomes_set members_with(const outcomes_table *table, const answers_of_p
 
 /* Whose digest isn't that of most voters. If no majority agrees, nobody knows who is right: all are named that differ
  * from the largest group. */
-static void judge(comparison *p, const outcomes_table *table, const answers_of_piece *a) {
+static void judge(struct comparison *p, const outcomes_table *table, const answers_of_piece *a) {
         uint64_t best = p->hash;
         uint32_t best_voters = 0, alike = 0;
         for (size_t i = 0; i < a->count; i++) {
@@ -239,12 +226,11 @@ static void judge(comparison *p, const outcomes_table *table, const answers_of_p
                 d->decided = d->decided && decided;
 }
 
-/* --- the turn ----------------------------------------------------------------- */
+/* --- the step ----------------------------------------------------------------- */
 
 /* Asks for the piece, or again for a smaller one: it may have taken a store too long. An answer to
  * an earlier try is as good. */
-static void ask(consensus *c, uint64_t now_us) {
-        comparison *p = c->comparison;
+static void ask(struct comparison *p, uint64_t now_us) {
         if (p->tries > 1 && p->bytes_max / 4 >= PIECE_BYTES_MIN)
                 p->bytes_max /= 4;
         if (p->tries == 0)
@@ -253,11 +239,12 @@ static void ask(consensus *c, uint64_t now_us) {
         p->index = 0;
         p->asked_us = now_us;
         p->tries++;
-        (void) digest_cursor_propose(c, rq_buf_bytes(&p->from), &entry, now_us + OWN_ANSWER_US); /* or the next try */
-        consensus_wake(c);
+        (void) digest_cursor_propose(p->node, rq_buf_bytes(&p->from), &entry,
+                                     now_us + OWN_ANSWER_US); /* or the next try */
+        node_wake(p->node);
 }
 
-static void go_on(comparison *p) {
+static void go_on(struct comparison *p) {
         p->unread += p->hash == 0;
         p->all_rows += p->rows;
         p->all_bytes += p->bytes;
@@ -280,19 +267,19 @@ static void go_on(comparison *p) {
                 end(p, NULL);
 }
 
-static uint64_t pause_us(const comparison *p) {
+static uint64_t pause_us(const struct comparison *p) {
         return (uint64_t) PAUSE_US << (p->tries <= PAUSE_DOUBLED ? p->tries - 1 : PAUSE_DOUBLED);
 }
 
-void comparison_turn(consensus *c) {
-        comparison *p = c->comparison;
+static void step(void *arg) {
+        struct comparison *p = arg;
         const uint64_t now_us = rq_clock_mono_us();
-        const membership *m = c->unformed ? NULL : driver_membership(c->driver, NULL);
+        const membership *m = node_is_unformed(p->node) ? NULL : node_members(p->node);
         answers_of_piece a;
-        if (p->state != COMPARISON_RUNS || m == NULL || c->stopping)
+        if (p->state != COMPARISON_RUNS || m == NULL || node_is_stopping(p->node))
                 return;
         if (p->asked_us == 0) {
-                ask(c, now_us);
+                ask(p, now_us);
                 return;
         }
         const bool waits = now_us - p->asked_us < pause_us(p);
@@ -300,29 +287,28 @@ void comparison_turn(consensus *c) {
                 if (now_us - p->first_us >= OWN_ANSWER_US)
                         end(p, "no majority of the nodes answers, or the database of this node can't be read");
                 else if (!waits)
-                        ask(c, now_us);
+                        ask(p, now_us);
                 return;
         }
-        gather(c, m, &a);
+        gather(p, m, &a);
         if (!a.complete && waits)
                 return;
         if (!a.complete && p->hash != 0) {
                 if (++p->left_out_tries < TRIES) {
-                        ask(c, now_us);
+                        ask(p, now_us);
                         return;
                 }
-                note_silent(c, m, &a);
+                note_silent(p, m, &a);
         }
         if (p->hash != 0)
-                judge(p, divergence_outcomes(c->divergence), &a);
+                judge(p, divergence_outcomes(p->divergence), &a);
         else
                 p->partial |= a.count > 1; /* another node can read it */
         go_on(p);
-        consensus_wake(c);
+        node_wake(p->node);
 }
 
-comparison_result comparison_result_of(const consensus *c) {
-        const comparison *p = c->comparison;
+comparison_result comparison_result_of(const struct comparison *p) {
         if (p->state == COMPARISON_RUNS)
                 return COMPARISON_PENDING;
         if (p->disputed)
@@ -330,25 +316,24 @@ comparison_result comparison_result_of(const consensus *c) {
         return p->state == COMPARISON_DONE && !p->partial ? COMPARISON_CONFIRMED : COMPARISON_PARTIAL;
 }
 
-uint64_t comparison_deadline_us(const consensus *c) {
-        const comparison *p = c->comparison;
-        return p->state == COMPARISON_RUNS && !c->stopping ? rq_clock_mono_us() + LOOK_US : UINT64_MAX;
+static uint64_t next_deadline_us(const void *arg) {
+        const struct comparison *p = arg;
+        return p->state == COMPARISON_RUNS && !node_is_stopping(p->node) ? rq_clock_mono_us() + LOOK_US : UINT64_MAX;
 }
 
 /* --- status ------------------------------------------------------------------- */
 
-static json_t *names(const consensus *c, const raft_id *ids, size_t count) {
+static json_t *names(const node_context *node, const raft_id *ids, size_t count) {
         json_t *list = json_array();
         for (size_t i = 0; i < count; i++) {
-                const member *m = members_find(c, ids[i]);
+                const member *m = node_find_member(node, ids[i]);
                 (void) json_array_append_new(list, json_string(m != NULL ? m->node_id : "?"));
         }
         return list;
 }
 
-json_t *comparison_describe(const consensus *c) {
+json_t *comparison_describe(const struct comparison *p) {
         static const char *const states[] = { "none", "running", "done", "failed" };
-        const comparison *p = c->comparison;
         json_t *o = json_object(), *list = json_array();
         const uint64_t until_us = p->state == COMPARISON_RUNS ? rq_clock_mono_us() : p->ended_us;
         (void) json_object_set_new(o, "state", json_string(states[p->state]));
@@ -361,14 +346,14 @@ json_t *comparison_describe(const consensus *c) {
         (void) json_object_set_new(o, "rows", json_integer((json_int_t) p->all_rows));
         (void) json_object_set_new(o, "bytes", json_integer((json_int_t) p->all_bytes));
         (void) json_object_set_new(o, "unread", json_integer((json_int_t) p->unread));
-        (void) json_object_set_new(o, "silent", names(c, p->silent, p->silent_count));
+        (void) json_object_set_new(o, "silent", names(p->node, p->silent, p->silent_count));
         for (size_t i = 0; i < p->difference_count; i++) {
                 const difference *d = &p->differences[i];
                 json_t *one = json_object();
                 if (d->name.number != DEFAULT_DATABASE)
                         (void) json_object_set_new(one, "database", json_string(d->name.database));
                 (void) json_object_set_new(one, "table", json_string(d->name.table));
-                (void) json_object_set_new(one, "nodes", names(c, d->nodes, d->count));
+                (void) json_object_set_new(one, "nodes", names(p->node, d->nodes, d->count));
                 (void) json_object_set_new(one, "majority", json_boolean(d->decided));
                 (void) json_array_append_new(list, one);
         }
@@ -376,3 +361,19 @@ json_t *comparison_describe(const consensus *c) {
         (void) json_object_set_new(o, "more_differences", json_integer((json_int_t) p->more_differences));
         return o;
 }
+
+rq_err comparison_init(struct comparison *p, node_context *node, const struct divergence *divergence) {
+        p->node = node;
+        p->divergence = divergence;
+        return RQ_OK;
+}
+
+static void release(void *arg) {
+        struct comparison *p = arg;
+        rq_buf_done(&p->from);
+        rq_buf_done(&p->next);
+}
+
+const part comparison_part = {
+        .size = sizeof(struct comparison), .step = step, .deadline_us = next_deadline_us, .done = release,
+};

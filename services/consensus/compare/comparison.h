@@ -6,16 +6,17 @@
 
 #include <jansson.h>
 
+#include "compare/divergence.h"
 #include "consensus.pb-c.h"
-#include "node/consensus.h"
+#include "context/part.h"
 
-typedef struct comparison comparison;
-comparison *comparison_new(void);                /* NULL: no memory */
-comparison *comparison_free(comparison *p);      /* accepts NULL, returns it */
+struct comparison;
+extern const part comparison_part;
+rq_err comparison_init(struct comparison *p, node_context *node, const struct divergence *divergence);
 
-void comparison_begin(consensus *c);             /* nothing happens if one is under way */
-void comparison_restart(consensus *c);           /* likewise, but one that is under way starts over */
-void comparison_pass_over(consensus *c, raft_id id); /* the one under way doesn't wait for this member */
+void comparison_begin(struct comparison *p); /* nothing happens if one is under way */
+void comparison_restart(struct comparison *p); /* likewise, but one that is under way starts over */
+void comparison_pass_over(struct comparison *p, raft_id id); /* the one under way doesn't wait for this member */
 
 typedef enum comparison_result {
         COMPARISON_PENDING,   /* it is under way */
@@ -25,15 +26,12 @@ typedef enum comparison_result {
         COMPARISON_PARTIAL,   /* nothing is disputed, but not all is confirmed */
 } comparison_result;
 /* What the last comparison says of this node's database. */
-comparison_result comparison_result_of(const consensus *c);
+comparison_result comparison_result_of(const struct comparison *p);
 
 /* The digest of a piece from this node's store; its tag isn't 0. next: the position behind it. */
-void comparison_on_digest(consensus *c, const Rq__Digest *said, rq_bytes next);
-
-void comparison_turn(consensus *c);
-uint64_t comparison_deadline_us(const consensus *c); /* UINT64_MAX: none */
+void comparison_on_digest(struct comparison *p, const Rq__Digest *said, rq_bytes next);
 
 /* For status: the last one, or the one under way. The result is the caller's. */
-json_t *comparison_describe(const consensus *c);
+json_t *comparison_describe(const struct comparison *p);
 
 #endif

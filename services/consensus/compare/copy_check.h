@@ -1,14 +1,19 @@
 /* Verifies this node's database while it is an unverified copy (docs/decisions/0123). As soon as an independent
- * database can be reached, the node compares all rows. If they agree, the database gets a vote of its own. */
+ * database can be reached, the node compares all rows. If they agree, the database gets a vote of its own. This
+ * part has no deadline: those of divergence.h and of a running comparison suffice. */
 #ifndef RQ_CONSENSUS_COPY_CHECK_H
 #define RQ_CONSENSUS_COPY_CHECK_H
 
-#include "node/consensus.h"
+#include "compare/comparison.h"
+#include "compare/divergence.h"
+#include "compare/stuck.h"
+#include "context/part.h"
+#include "snapshot/snapshot_in.h"
 
-typedef struct copy_check copy_check;
-copy_check *copy_check_new(void); /* NULL: out of memory. Freed with free() */
-
-/* Needs no timer of its own: divergence_turn() and a running comparison have theirs. */
-void copy_check_turn(consensus *c);
+struct copy_check;
+extern const part copy_check_part;
+rq_err copy_check_init(struct copy_check *k, node_context *node, struct comparison *comparison,
+                       const struct divergence *divergence, const struct snapshot_receipt *snapshot_receipt,
+                       const struct stuck *stuck);
 
 #endif

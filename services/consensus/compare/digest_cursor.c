@@ -2,7 +2,6 @@
 
 #include "base/cleanup.h"
 #include "database_record.h"
-#include "node/databases.h"
 
 enum { NUMBER_BYTES = 8 };
 
@@ -10,7 +9,7 @@ uint64_t digest_cursor_database(rq_bytes cursor) {
         return cursor.size > 0 ? rq_get_u64(cursor.data) : DEFAULT_DATABASE;
 }
 
-rq_err digest_cursor_propose(consensus *c, rq_bytes cursor, const digest_entry *piece, uint64_t deadline_us) {
+rq_err digest_cursor_propose(node_context *node, rq_bytes cursor, const digest_entry *piece, uint64_t deadline_us) {
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         const driver_proposal proposal = { .kind = RECORD_DIGEST, .deadline_us = deadline_us };
         const uint64_t database = digest_cursor_database(cursor);
@@ -19,8 +18,7 @@ rq_err digest_cursor_propose(consensus *c, rq_bytes cursor, const digest_entry *
         const rq_err r = digest_entry_encode(&entry, &body);
         if (r < 0)
                 return r;
-        return database == DEFAULT_DATABASE ? driver_propose(c->driver, &proposal, rq_buf_bytes(&body))
-                                            : databases_propose(c, database, &proposal, rq_buf_bytes(&body));
+        return node_propose(node, database, &proposal, rq_buf_bytes(&body));
 }
 
 rq_err digest_cursor_advance(rq_buf *cursor, const Rq__Digest *said, rq_bytes next) {

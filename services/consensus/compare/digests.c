@@ -1,13 +1,9 @@
 #include "compare/digests.h"
 
-#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/clock.h"
-#include "compare/comparison.h"
 #include "compare/digest_cursor.h"
-#include "compare/divergence.h"
 #include "consensus.pb-c.h"
 #include "database_record.h"
 #include "digest_entry.h"
@@ -32,6 +28,10 @@ enum { DIGESTS_RECENT = 8 };
 
 /* Which piece of the content is compared next, and where a difference is looked for. */
 struct digests {
+        node_context *node;
+        struct comparison *comparison;
+        struct divergence *divergence;
+
         rq_buf next;                          /* where it begins: a cursor (digest_cursor.h) */
         uint32_t bytes_max;                   /* 0: not measured yet */
         /* When the next piece is due; since when one is under way (0: none is); when this pass
@@ -56,23 +56,6 @@ struct digests {
         char row[300];                        /* that row, as in: table "t", rowid 7 */
 };
 
-rq_err digests_new(digests **ret_digests) {
-        *ret_digests = calloc(1, sizeof **ret_digests);
-        return *ret_digests != NULL ? RQ_OK : RQ_ENOMEM;
-}
-
-digests *digests_free(digests *d) {
-        if (d == NULL)
-                return NULL;
-        rq_buf_done(&d->next);
-        rq_buf_done(&d->search.from);
-        rq_buf_done(&d->search.next);
-        for (size_t i = 0; i < DIGESTS_RECENT; i++)
-                rq_buf_done(&d->recent[i].from);
-        free(d);
-        return NULL;
-}
-
 /* Copies the place where a piece begins. Without memory the copy is empty, which stands for the
  * beginning. */
 static void copy(rq_buf *to, rq_bytes from) {
@@ -89,7 +72,7 @@ static uint32_t next_bytes(uint32_t bytes, uint64_t took_us) {
         return took_us < PIECE_US / 2 && bytes <= PIECE_BYTES_MAX / 2 ? bytes * 2 : bytes;
 }
 
-static void follow(digests *d, const Rq__Digest *said, rq_bytes next, uint64_t now_us) {
+static void follow(struct digests *d, const Rq__Digest *said, rq_bytes next, uint64_t now_us) {
         const size_t place = d->pieces % DIGESTS_RECENT;
         d->recent[place].index = said->index;
         d->recent[place].rows = said->rows;
@@ -112,10 +95,9 @@ static void follow(digests *d, const Rq__Digest *said, rq_bytes next, uint64_t n
         d->pieces = 0;
 }
 
-bool digests_are_awaited(const digests *d, uint64_t now_us) { return now_us < d->awaited_until_us; }
+bool digests_are_awaited(const struct digests *d, uint64_t now_us) { return now_us < d->awaited_until_us; }
 
-rq_err digests_on_digest(consensus *c, const ipc_frame *frame) {
-        digests *d = c->digests;
+rq_err digests_on_digest(struct digests *d, const ipc_frame *frame) {
         const uint64_t now_us = rq_clock_mono_us();
         Rq__Digest *said = rq__digest__unpack(NULL, frame->body.size, frame->body.data);
         if (said == NULL)
@@ -123,9 +105,9 @@ rq_err digests_on_digest(consensus *c, const ipc_frame *frame) {
         const outcome_mark mark = { .index = said->index, .hash = said->hash };
         if (said->tag != 0) {
                 d->awaited_until_us = now_us + NEXT_PIECE_US;
-                comparison_on_digest(c, said, frame->payload);
+                comparison_on_digest(d->comparison, said, frame->payload);
                 if (said->hash != 0)
-                        divergence_on_digest(c->divergence, mark);
+                        divergence_on_digest(d->divergence, mark);
                 rq__digest__free_unpacked(said, NULL);
                 return RQ_OK;
         }
@@ -148,7 +130,7 @@ rq_err digests_on_digest(consensus *c, const ipc_frame *frame) {
                 follow(d, said, frame->payload, now_us);
         }
         if (said->hash != 0)
-                divergence_on_digest(c->divergence, mark);
+                divergence_on_digest(d->divergence, mark);
         rq__digest__free_unpacked(said, NULL);
         return RQ_OK;
 }
@@ -157,46 +139,44 @@ rq_err digests_on_digest(consensus *c, const ipc_frame *frame) {
 
 /* Whether this node may have a piece compared: it leads, there are other members, and all of them
  * know such entries. */
-static bool may_ask(const consensus *c) {
-        const raft *r = driver_raft(c->driver);
-        const membership *m = driver_membership(c->driver, NULL);
-        return !c->unformed && !c->stopping && m != NULL && m->count > 1 && raft_role_of(r) == RAFT_LEADER &&
+static bool may_ask(const node_context *node) {
+        const raft *r = node_raft(node);
+        const membership *m = node_members(node);
+        return node_is_active(node) && m != NULL && m->count > 1 && raft_role_of(r) == RAFT_LEADER &&
                raft_commit_is_current(r) && !raft_transfer_is_under_way(r) &&
-               driver_feature_level(c->driver) >= DIGESTS_LEVEL && driver_stream(c->driver)->state == STREAM_OPEN;
+               driver_feature_level(node->driver) >= DIGESTS_LEVEL && driver_stream(node->driver)->state == STREAM_OPEN;
 }
 
-static bool ask(consensus *c, rq_bytes cursor, uint32_t rows_max, uint32_t bytes_max, uint64_t now_us) {
+static bool ask(struct digests *d, rq_bytes cursor, uint32_t rows_max, uint32_t bytes_max, uint64_t now_us) {
         const digest_entry entry = { .rows_max = rows_max, .bytes_max = bytes_max };
-        c->digests->asked_us = now_us;
-        if (digest_cursor_propose(c, cursor, &entry, now_us + PATIENCE_US) < 0)
+        d->asked_us = now_us;
+        if (digest_cursor_propose(d->node, cursor, &entry, now_us + PATIENCE_US) < 0)
                 return false; /* later */
-        consensus_wake(c);
+        node_wake(d->node);
         return true;
 }
 
 /* --- the first row that differs --------------------------------------------- */
 
-static void end_search(digests *d) {
+static void end_search(struct digests *d) {
         d->search.who = 0;
         d->search.asked_rows = 0;
 }
 
 /* Finds the piece by which a member differs. A member that has begun anew differs by none any more.
  * -1: there is no such piece, or it isn't remembered. */
-static int wanted_piece(const consensus *c, raft_id *ret_who) {
-        const digests *d = c->digests;
+static int wanted_piece(const struct digests *d, raft_id *ret_who) {
         raft_index index;
-        *ret_who = divergence_by_content(c->divergence, &index);
+        *ret_who = divergence_by_content(d->divergence, &index);
         for (int i = 0; *ret_who != 0 && *ret_who != d->search.told && i < DIGESTS_RECENT; i++)
                 if (d->recent[i].index == index)
                         return i;
         return -1;
 }
 
-static void begin_search(consensus *c) {
-        digests *d = c->digests;
+static void begin_search(struct digests *d) {
         raft_id who;
-        const int piece = wanted_piece(c, &who);
+        const int piece = wanted_piece(d, &who);
         if (who == 0)
                 d->search.told = 0;
         if (piece < 0)
@@ -206,28 +186,27 @@ static void begin_search(consensus *c) {
         copy(&d->search.from, rq_buf_bytes(&d->recent[piece].from));
 }
 
-static void tell_row(consensus *c, raft_id who, raft_index at) {
+static void tell_row(struct digests *d, raft_id who, raft_index at) {
         char peer[MEMBERSHIP_NODE_MAX + 32], index[48];
-        const member *m = members_find(c, who);
+        const member *m = node_find_member(d->node, who);
         const char *name = m != NULL ? m->node_id : "?";
         const char *fields[] = { RQ_MSG_DIVERGED, rq_log_field_text(peer, sizeof peer, RQ_FIELD_PEER, name),
                                  rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, at), NULL };
         rq_log_write(LOG_ERR, fields, "The first row of node \"%s\" that differs from those of a majority: %s", name,
-                     c->digests->row);
+                     d->row);
 }
 
 /* Half of the remaining rows were digested: the first difference lies in that half, or behind it. */
-static void narrow(consensus *c, uint64_t now_us) {
-        digests *d = c->digests;
+static void narrow(struct digests *d, uint64_t now_us) {
         uint64_t own, theirs;
-        if (!divergence_digest_of(c->divergence, c->raft_id, d->search.index, &own) ||
-            !divergence_digest_of(c->divergence, d->search.who, d->search.index, &theirs)) {
+        if (!divergence_digest_of(d->divergence, d->node->raft_id, d->search.index, &own) ||
+            !divergence_digest_of(d->divergence, d->search.who, d->search.index, &theirs)) {
                 if (now_us - d->search.asked_us > ANSWER_US)
                         d->search.asked_rows = 0; /* asked again */
                 return;
         }
         if (own != theirs && d->search.asked_rows == 1) {
-                tell_row(c, d->search.who, d->search.index);
+                tell_row(d, d->search.who, d->search.index);
                 d->search.told = d->search.who;
                 end_search(d);
                 return;
@@ -244,77 +223,98 @@ static void narrow(consensus *c, uint64_t now_us) {
         d->search.asked_rows = 0;
 }
 
-static void search(consensus *c, uint64_t now_us) {
-        digests *d = c->digests;
+static void search(struct digests *d, uint64_t now_us) {
         raft_index index;
         if (d->search.asked_rows > 0)
-                narrow(c, now_us);
+                narrow(d, now_us);
         if (d->search.who == 0 || d->search.asked_rows > 0)
                 return;
         /* The member has another database by now. */
-        if (divergence_by_content(c->divergence, &index) != d->search.who) {
+        if (divergence_by_content(d->divergence, &index) != d->search.who) {
                 end_search(d);
                 return;
         }
         d->search.asked_rows = d->search.rows > 1 ? d->search.rows / 2 : 1;
         d->search.asked_us = now_us;
-        if (!ask(c, rq_buf_bytes(&d->search.from), (uint32_t) d->search.asked_rows, UINT32_MAX, now_us))
+        if (!ask(d, rq_buf_bytes(&d->search.from), (uint32_t) d->search.asked_rows, UINT32_MAX, now_us))
                 d->search.asked_rows = 0;
 }
 
 /* A node that stays out because of a row says in its own journal, too, which row it is. */
-static void tell_own_row(consensus *c) {
-        digests *d = c->digests;
-        const raft_id leader = raft_leader_of(driver_raft(c->driver));
+static void tell_own_row(struct digests *d) {
+        const raft_id leader = node_leader(d->node);
         uint64_t own, theirs;
-        if (!c->store_out || d->row_index == 0 || leader == 0 || leader == c->raft_id ||
-            !divergence_digest_of(c->divergence, c->raft_id, d->row_index, &own) ||
-            !divergence_digest_of(c->divergence, leader, d->row_index, &theirs))
+        if (!d->node->store.out || d->row_index == 0 || leader == 0 || leader == d->node->raft_id ||
+            !divergence_digest_of(d->divergence, d->node->raft_id, d->row_index, &own) ||
+            !divergence_digest_of(d->divergence, leader, d->row_index, &theirs))
                 return;
         if (own != theirs)
-                tell_row(c, c->raft_id, d->row_index);
+                tell_row(d, d->node->raft_id, d->row_index);
         d->row_index = 0;
 }
 
-/* --- the turn --------------------------------------------------------------- */
+/* --- the step --------------------------------------------------------------- */
 
-static uint64_t due_us(const consensus *c) {
-        const digests *d = c->digests;
+static uint64_t due_us(const struct digests *d) {
         raft_id who;
         if (d->asked_us != 0)
                 return d->asked_us + PATIENCE_US;
-        if (d->next.size > 0 || d->search.who != 0 || wanted_piece(c, &who) >= 0)
+        if (d->next.size > 0 || d->search.who != 0 || wanted_piece(d, &who) >= 0)
                 return d->due_us;
-        const bool changed = !d->quiet || divergence_wants_digests(c->divergence) ||
-                             raft_commit_of(driver_raft(c->driver)) > d->last_index;
+        const bool changed = !d->quiet || divergence_wants_digests(d->divergence) ||
+                             raft_commit_of(node_raft(d->node)) > d->last_index;
         const uint64_t again_us = d->begun_us == 0 ? 0 : d->begun_us + (changed ? PASS_US_MIN : IDLE_US);
         return again_us > d->due_us ? again_us : d->due_us;
 }
 
-uint64_t digests_deadline_us(const consensus *c) { return may_ask(c) ? due_us(c) : UINT64_MAX; }
+static uint64_t next_deadline_us(const void *arg) {
+        const struct digests *d = arg;
+        return may_ask(d->node) ? due_us(d) : UINT64_MAX;
+}
 
-void digests_turn(consensus *c) {
-        digests *d = c->digests;
+static void step(void *arg) {
+        struct digests *d = arg;
         const uint64_t now_us = rq_clock_mono_us();
-        tell_own_row(c);
-        if (!may_ask(c)) {
+        tell_own_row(d);
+        if (!may_ask(d->node)) {
                 end_search(d);
                 return;
         }
-        if (now_us < due_us(c))
+        if (now_us < due_us(d))
                 return;
         if (d->search.who == 0)
-                begin_search(c);
+                begin_search(d);
         if (d->search.who != 0) {
-                search(c, now_us);
+                search(d, now_us);
                 if (d->asked_us == 0)
                         d->due_us = now_us + PAUSE_US_MIN / 4; /* time for the member that differs to answer */
                 return;
         }
-        if (!ask(c, rq_buf_bytes(&d->next), UINT32_MAX, d->bytes_max > 0 ? d->bytes_max : PIECE_BYTES_MIN, now_us) ||
+        if (!ask(d, rq_buf_bytes(&d->next), UINT32_MAX, d->bytes_max > 0 ? d->bytes_max : PIECE_BYTES_MIN, now_us) ||
             d->next.size > 0)
                 return;
         d->begun_us = now_us;
-        d->first_index = raft_trail_of(driver_raft(c->driver))->last + 1;
+        d->first_index = raft_trail_of(node_raft(d->node))->last + 1;
         d->pieces = 0;
 }
+
+rq_err digests_init(struct digests *d, node_context *node, struct comparison *comparison,
+                    struct divergence *divergence) {
+        d->node = node;
+        d->comparison = comparison;
+        d->divergence = divergence;
+        return RQ_OK;
+}
+
+static void release(void *arg) {
+        struct digests *d = arg;
+        rq_buf_done(&d->next);
+        rq_buf_done(&d->search.from);
+        rq_buf_done(&d->search.next);
+        for (size_t i = 0; i < DIGESTS_RECENT; i++)
+                rq_buf_done(&d->recent[i].from);
+}
+
+const part digests_part = {
+        .size = sizeof(struct digests), .step = step, .deadline_us = next_deadline_us, .done = release,
+};

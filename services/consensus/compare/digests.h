@@ -12,19 +12,19 @@
 #ifndef RQ_CONSENSUS_DIGESTS_H
 #define RQ_CONSENSUS_DIGESTS_H
 
+#include "compare/comparison.h"
+#include "compare/divergence.h"
+#include "context/part.h"
 #include "ipc/ipc_link.h"
-#include "node/consensus.h"
 
-typedef struct digests digests;
-rq_err digests_new(digests **ret_digests); /* RQ_ENOMEM */
-digests *digests_free(digests *d);         /* accepts NULL, returns it */
+struct digests;
+extern const part digests_part;
+rq_err digests_init(struct digests *d, node_context *node, struct comparison *comparison,
+                    struct divergence *divergence);
 
 /* A digest from the store. Errors: RQ_EPROTO: close the link. */
-rq_err digests_on_digest(consensus *c, const ipc_frame *frame);
+rq_err digests_on_digest(struct digests *d, const ipc_frame *frame);
 /* Whether some node runs a full comparison (comparison.h), which waits for this store at every piece. */
-bool digests_are_awaited(const digests *d, uint64_t now_us);
-
-void digests_turn(consensus *c);
-uint64_t digests_deadline_us(const consensus *c); /* UINT64_MAX: none */
+bool digests_are_awaited(const struct digests *d, uint64_t now_us);
 
 #endif

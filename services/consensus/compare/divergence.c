@@ -2,18 +2,14 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/rng.h"
-#include "compare/stuck.h"
 #include "consensus.pb-c.h"
+#include "context/store_stream.h"
 #include "log/log_fields.h"
-#include "node/clocks.h"
-#include "node/log_release.h"
-#include "node/store_stream.h"
 #include "snapshot/reseed.h"
 
 enum {
@@ -46,7 +42,8 @@ typedef struct told {
 } told;
 
 struct divergence {
-        consensus *c;
+        node_context *node;
+
         outcomes_table outcomes;
         told told[MEMBERSHIP_COUNT_MAX]; /* this node among them */
         peer_profile profile;       /* of this node's store; digest 0: not known */
@@ -71,36 +68,18 @@ struct divergence {
         } dispute;
 };
 
-rq_err divergence_new(consensus *c, divergence **ret_divergence) {
-        divergence *d = calloc(1, sizeof *d);
-        if (d == NULL)
-                return RQ_ENOMEM;
-        d->c = c;
-        *ret_divergence = d;
-        return RQ_OK;
-}
-
-divergence *divergence_free(divergence *d) {
-        if (d == NULL)
-                return NULL;
-        outcomes_done(&d->outcomes);
-        mark_table_done(&d->early_marks);
-        free(d);
-        return NULL;
-}
-
 /* --- who is there ----------------------------------------------------------- */
 
-static outcomes_member *member_of(divergence *d, raft_id id) {
+static outcomes_member *member_of(struct divergence *d, raft_id id) {
         outcomes_member *m = outcomes_find(&d->outcomes, id);
-        const membership *now = m == NULL && !d->c->unformed ? driver_membership(d->c->driver, NULL) : NULL;
+        const membership *now = m == NULL && !node_is_unformed(d->node) ? node_members(d->node) : NULL;
         if (now == NULL)
                 return m;
         outcomes_set_members(&d->outcomes, now);
         return outcomes_find(&d->outcomes, id);
 }
 
-static told *told_of(divergence *d, raft_id id) {
+static told *told_of(struct divergence *d, raft_id id) {
         told *unused = NULL;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 told *t = &d->told[i];
@@ -115,20 +94,14 @@ static told *told_of(divergence *d, raft_id id) {
         return unused;
 }
 
-static const membership *others(const divergence *d) {
-        const consensus *c = d->c;
-        const membership *now = c->unformed || c->stopping || c->removed ? NULL : driver_membership(c->driver, NULL);
+static const membership *others(const struct divergence *d) {
+        const membership *now = node_is_active_member(d->node) ? node_members(d->node) : NULL;
         return now != NULL && now->count > 1 ? now : NULL;
-}
-
-static const char *name_of(const consensus *c, raft_id id) {
-        const member *m = members_find(c, id);
-        return m != NULL ? m->node_id : "?";
 }
 
 /* --- our own store ---------------------------------------------------------- */
 
-static void adopt_early_marks(divergence *d, outcomes_member *self) {
+static void adopt_early_marks(struct divergence *d, outcomes_member *self) {
         outcomes_take(&d->outcomes, self, d->generation, NULL, 0);
         self->marks = RQ_TAKE(d->early_marks, (mark_table) {0});
         mark_table_seal(&self->marks);
@@ -136,10 +109,10 @@ static void adopt_early_marks(divergence *d, outcomes_member *self) {
                 d->told[i].marks = (mark_cursor) {0};
 }
 
-static outcomes_member *myself(divergence *d) {
-        outcomes_member *m = member_of(d, d->c->raft_id);
+static outcomes_member *myself(struct divergence *d) {
+        outcomes_member *m = member_of(d, d->node->raft_id);
         if (m != NULL && d->generation != 0) {
-                m->origin = d->c->origin;
+                m->origin = d->node->store.origin;
                 m->profile = d->profile.digest;
                 m->extensions = d->profile.extensions;
                 m->foreign_keys = d->profile.foreign_keys;
@@ -150,9 +123,9 @@ static outcomes_member *myself(divergence *d) {
         return m;
 }
 
-void divergence_on_fetch(divergence *d, const peer_profile *profile) {
+void divergence_on_fetch(struct divergence *d, const peer_profile *profile) {
         d->asked_index = 0;
-        d->c->store_refuted = false;
+        d->node->store.refuted = false;
         d->dispute.id = 0;
         d->profile = *profile;
         mark_table_done(&d->early_marks);
@@ -162,12 +135,12 @@ void divergence_on_fetch(divergence *d, const peer_profile *profile) {
         (void) myself(d);
 }
 
-void divergence_on_switch(divergence *d, uint64_t profile) {
+void divergence_on_switch(struct divergence *d, uint64_t profile) {
         d->profile.digest = profile;
         d->profile.foreign_keys |= PROFILE_KEYS_SWITCHED;
 }
 
-void divergence_on_marks(divergence *d, const database_mark *marks, size_t count) {
+void divergence_on_marks(struct divergence *d, const database_mark *marks, size_t count) {
         if (count == 0 || d->generation == 0)
                 return;
         outcomes_member *m = myself(d);
@@ -179,7 +152,7 @@ void divergence_on_marks(divergence *d, const database_mark *marks, size_t count
 
 /* A node that differs must stop serving, so a contradiction is judged at once. Further equal digests wait for the next
  * periodic check: that visits every database, and a comparison has a digest for each of their tables. */
-static void take_digests(divergence *d, outcomes_member *m, uint64_t generation, const outcome_mark *digests,
+static void take_digests(struct divergence *d, outcomes_member *m, uint64_t generation, const outcome_mark *digests,
                          size_t count) {
         bool is_urgent = count == 0 || generation != m->generation || m->digests.count == 0;
         outcomes_take_digests(m, generation, digests, count);
@@ -187,10 +160,10 @@ static void take_digests(divergence *d, outcomes_member *m, uint64_t generation,
                 is_urgent |= outcomes_contradict(&d->outcomes, digests[i]);
         if (is_urgent)
                 d->next_us = 0;
-        consensus_wake(d->c);
+        node_wake(d->node);
 }
 
-void divergence_on_digest(divergence *d, outcome_mark digest) {
+void divergence_on_digest(struct divergence *d, outcome_mark digest) {
         outcomes_member *m = myself(d);
         if (m == NULL || d->generation == 0)
                 return;
@@ -198,23 +171,23 @@ void divergence_on_digest(divergence *d, outcome_mark digest) {
         take_digests(d, m, d->generation, &digest, 1);
 }
 
-raft_id divergence_by_content(const divergence *d, raft_index *ret_index) {
+raft_id divergence_by_content(const struct divergence *d, raft_index *ret_index) {
         *ret_index = d->content_index;
         return d->content_id;
 }
 
-bool divergence_digest_of(const divergence *d, raft_id id, raft_index index, uint64_t *ret_hash) {
+bool divergence_digest_of(const struct divergence *d, raft_id id, raft_index index, uint64_t *ret_hash) {
         const outcomes_member *m = outcomes_find((outcomes_table *) (uintptr_t) &d->outcomes, id);
         return m != NULL && outcome_marks_find(&m->digests, index, ret_hash);
 }
 
-const outcomes_table *divergence_outcomes(const divergence *d) { return &d->outcomes; }
+const outcomes_table *divergence_outcomes(const struct divergence *d) { return &d->outcomes; }
 
-bool divergence_wants_digests(const divergence *d) {
+bool divergence_wants_digests(const struct divergence *d) {
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 const outcomes_member *m = &d->outcomes.members[i];
                 if (m->id != 0 && m->generation != 0 && m->digests.count == 0 &&
-                    (m->id == d->c->raft_id || peers_is_up(d->c->peers, m->id)))
+                    (m->id == d->node->raft_id || peers_is_up(d->node->peers, m->id)))
                         return true;
         }
         return false;
@@ -222,8 +195,7 @@ bool divergence_wants_digests(const divergence *d) {
 
 /* --- from the others -------------------------------------------------------- */
 
-static void log_profile(divergence *d, const outcomes_member *m) {
-        const consensus *c = d->c;
+static void log_profile(struct divergence *d, const outcomes_member *m) {
         told *t = told_of(d, m->id);
         char peer[MEMBERSHIP_NODE_MAX + 32];
         if (t == NULL || d->profile.digest == 0 || m->profile == 0 || t->logged_profile == m->profile)
@@ -233,7 +205,7 @@ static void log_profile(divergence *d, const outcomes_member *m) {
         t->logged_profile = m->profile;
         if (m->profile == d->profile.digest)
                 return;
-        const char *name = name_of(c, m->id),
+        const char *name = node_member_name(d->node, m->id),
                    *advice = "writes may have other results there. Install the same on all nodes, one after the other";
         const char *fields[] = { RQ_MSG_PROFILES_DIFFER, rq_log_field_text(peer, sizeof peer, RQ_FIELD_PEER, name),
                                  NULL };
@@ -253,10 +225,9 @@ static void log_profile(divergence *d, const outcomes_member *m) {
                              name, m->sqlite_version, advice);
 }
 
-static void feed_again(divergence *d);
+static void feed_again(struct divergence *d);
 
-static void on_profile(void *arg, const peer_profile *profile) {
-        divergence *d = ((consensus *) arg)->divergence;
+void divergence_on_profile(struct divergence *d, const peer_profile *profile) {
         outcomes_member *m = member_of(d, profile->from);
         if (m == NULL)
                 return;
@@ -268,8 +239,7 @@ static void on_profile(void *arg, const peer_profile *profile) {
         feed_again(d);
 }
 
-static void on_outcomes(void *arg, const peer_outcomes *said) {
-        divergence *d = ((consensus *) arg)->divergence;
+void divergence_on_outcomes(struct divergence *d, const peer_outcomes *said) {
         outcomes_member *m = member_of(d, said->from);
         if (m == NULL)
                 return;
@@ -286,16 +256,14 @@ static void on_outcomes(void *arg, const peer_outcomes *said) {
 
 /* The leader says that this node's store differs. The leader's word isn't enough: all that the
  * other members have said must say so, too. */
-static void on_refuted(void *arg, const peer_refuted *said) {
-        consensus *c = arg;
-        divergence *d = c->divergence;
-        const raft *r = driver_raft(c->driver);
-        ipc_link *store = c->store != NULL ? ipc_connector_link(c->store) : NULL;
+void divergence_on_refuted(struct divergence *d, const peer_refuted *said) {
+        const raft *r = node_raft(d->node);
+        ipc_link *store = node_store_link(d->node);
         const uint64_t now_us = rq_clock_mono_us();
         uint8_t packed[64];
-        if (c->unformed || c->stopping || c->store_out || said->from != raft_leader_of(r) ||
+        if (!node_is_active(d->node) || d->node->store.out || said->from != raft_leader_of(r) ||
             said->term != raft_term_of(r) ||
-            !outcomes_confirms(&d->outcomes, c->raft_id, said->from, said->index, said->own, said->majority))
+            !outcomes_confirms(&d->outcomes, d->node->raft_id, said->from, said->index, said->own, said->majority))
                 return;
         if (store == NULL || (d->asked_index != 0 && now_us - d->asked_us < ASK_STORE_US))
                 return;
@@ -311,23 +279,13 @@ static void on_refuted(void *arg, const peer_refuted *said) {
         d->asked_us = now_us;
 }
 
-peers_outcomes divergence_peers(consensus *c) {
-        return (peers_outcomes) { .on_profile = on_profile,
-                                 .on_outcomes = on_outcomes,
-                                 .on_refuted = on_refuted,
-                                 .on_clock = clocks_on_clock,
-                                 .on_released = log_release_on_released,
-                                 .on_obstacle = stuck_on_obstacle,
-                                 .arg = c };
-}
-
 /* --- to the others ---------------------------------------------------------- */
 
 /* Finds out whether a member can be told something now, and what it was told before. */
-static bool reach(divergence *d, raft_id id, told **ret_told) {
+static bool reach(struct divergence *d, raft_id id, told **ret_told) {
         peers_view view;
         told *t = told_of(d, id);
-        if (t == NULL || !peers_view_of(d->c->peers, id, &view) || !view.up ||
+        if (t == NULL || !peers_view_of(d->node->peers, id, &view) || !view.up ||
             view.protocol_minor < PEER_MINOR_OUTCOMES)
                 return false;
         if (t->since_us != view.since_us) { /* behind a new connection may be another process */
@@ -338,14 +296,16 @@ static bool reach(divergence *d, raft_id id, told **ret_told) {
         return true;
 }
 
-static peer_outcomes message_to(const divergence *d, const told *t, bool content) {
-        return (peer_outcomes) {
-                .from = d->c->raft_id, .to = t->id, .generation = d->generation, .origin = t->origin, .content = content
-        };
+static peer_outcomes message_to(const struct divergence *d, const told *t, bool content) {
+        return (peer_outcomes) { .from = d->node->raft_id,
+                                 .to = t->id,
+                                 .generation = d->generation,
+                                 .origin = t->origin,
+                                 .content = content };
 }
 
 /* A member of version 0.4 gets only the marks of the default database. */
-static void tell_marks(divergence *d, told *t, const mark_table *marks, bool of_all_databases) {
+static void tell_marks(struct divergence *d, told *t, const mark_table *marks, bool of_all_databases) {
         const uint64_t its_generation = outcomes_find(&d->outcomes, t->id)->generation;
         peer_outcomes message = message_to(d, t, false);
         if (t->its_generation != its_generation) /* a node that joins discards marks until it knows the members */
@@ -356,7 +316,7 @@ static void tell_marks(divergence *d, told *t, const mark_table *marks, bool of_
                 message.count = (uint32_t) mark_table_read(marks, &next, message.marks, PEER_OUTCOMES_MARKS_MAX);
                 while (!of_all_databases && message.count > 0 && message.marks[message.count - 1].database != 0)
                         message.count--;
-                if (message.count > 0 && peers_send_outcomes(d->c->peers, &message) < 0)
+                if (message.count > 0 && peers_send_outcomes(d->node->peers, &message) < 0)
                         return; /* sent at the next look */
                 t->marks = next;
         }
@@ -365,7 +325,7 @@ static void tell_marks(divergence *d, told *t, const mark_table *marks, bool of_
                 d->next_us = more_us;
 }
 
-static void tell_digests(divergence *d, told *t, const outcome_marks *pieces) {
+static void tell_digests(struct divergence *d, told *t, const outcome_marks *pieces) {
         peer_outcomes message = message_to(d, t, true);
         size_t i = 0;
         while (i < pieces->count && pieces->v[i].index <= t->digest_index)
@@ -373,36 +333,37 @@ static void tell_digests(divergence *d, told *t, const outcome_marks *pieces) {
         while (i < pieces->count) {
                 for (message.count = 0; i < pieces->count && message.count < PEER_OUTCOMES_MARKS_MAX; i++)
                         message.marks[message.count++] = (database_mark) { 0, pieces->v[i].index, pieces->v[i].hash };
-                if (peers_send_outcomes(d->c->peers, &message) < 0)
+                if (peers_send_outcomes(d->node->peers, &message) < 0)
                         return; /* sent at the next look */
                 t->digest_index = message.marks[message.count - 1].index;
         }
 }
 
-static void tell(divergence *d, raft_id id, const outcomes_member *self) {
+static void tell(struct divergence *d, raft_id id, const outcomes_member *self) {
         peers_view view;
         told *t;
         if (d->generation == 0 || d->profile.digest == 0 || !reach(d, id, &t))
                 return;
         if (t->profile != d->profile.digest || t->foreign_keys != d->profile.foreign_keys) {
                 peer_profile profile = d->profile;
-                profile.from = d->c->raft_id;
+                profile.from = d->node->raft_id;
                 profile.to = id;
-                if (peers_send_profile(d->c->peers, &profile) < 0)
+                if (peers_send_profile(d->node->peers, &profile) < 0)
                         return;
                 t->profile = d->profile.digest;
                 t->foreign_keys = d->profile.foreign_keys;
         }
-        const bool knows_digests = peers_view_of(d->c->peers, id, &view) && view.protocol_minor >= PEER_MINOR_DIGESTS;
+        const bool knows_digests = peers_view_of(d->node->peers, id, &view) &&
+                                   view.protocol_minor >= PEER_MINOR_DIGESTS;
         if (t->generation != d->generation || t->origin != self->origin) {
                 /* It may be long until there is something to say, and what was said before is of
                  * another database. */
-                const peer_outcomes nothing = { .from = d->c->raft_id,
+                const peer_outcomes nothing = { .from = d->node->raft_id,
                                                 .to = id,
                                                 .generation = d->generation,
                                                 .origin = self->origin,
                                                 .content = true };
-                if (knows_digests && peers_send_outcomes(d->c->peers, &nothing) < 0)
+                if (knows_digests && peers_send_outcomes(d->node->peers, &nothing) < 0)
                         return;
                 t->marks = (mark_cursor) {0};
                 t->digest_index = 0;
@@ -416,42 +377,42 @@ static void tell(divergence *d, raft_id id, const outcomes_member *self) {
 
 /* --- what is said of it ----------------------------------------------------- */
 
-static void log_verdict(divergence *d, told *t, const outcomes_judgement *j) {
-        const consensus *c = d->c;
-        const char *self = t->id == c->raft_id ? " (this one)" : "";
+static void log_verdict(struct divergence *d, told *t, const outcomes_judgement *j) {
+        const char *self = t->id == d->node->raft_id ? " (this one)" : "";
         char peer[MEMBERSHIP_NODE_MAX + 32], index[48], outcomes[96] = "outcomes of the log's entries up to";
         if (j->database != 0)
                 (void) snprintf(outcomes, sizeof outcomes, "outcomes in the database with ID %" PRIu64 " up to",
                                 j->database);
         const char *what = j->content ? "content as of" : outcomes;
         const char *fields[] = { RQ_MSG_DIVERGED,
-                                 rq_log_field_text(peer, sizeof peer, RQ_FIELD_PEER, name_of(c, t->id)),
+                                 rq_log_field_text(peer, sizeof peer, RQ_FIELD_PEER, node_member_name(d->node, t->id)),
                                  rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, j->index), NULL };
         if (j->verdict == OUTCOMES_DIFFERENT && !outcomes_is_refuted(j))
                 rq_log_write(LOG_ERR, fields,
                              "Node \"%s\"%s has other %s index %" PRIu64 " than a majority of the nodes (%016" PRIx64
                              ", not %016" PRIx64 "), but not the same SQLite, extensions, -fk and kind of processor as "
                                                  "these: make them equal, then it is seeded anew by itself",
-                             name_of(c, t->id), self, what, j->index, j->own, j->majority);
+                             node_member_name(d->node, t->id), self, what, j->index, j->own, j->majority);
         else if (j->verdict == OUTCOMES_DIFFERENT)
                 rq_log_write(LOG_ERR, fields,
                              "Node \"%s\"%s has other %s index %" PRIu64 " than a majority of the nodes (%016" PRIx64
                              ", not %016" PRIx64 "): its database is to be kept aside, and seeded anew",
-                             name_of(c, t->id), self, what, j->index, j->own, j->majority);
+                             node_member_name(d->node, t->id), self, what, j->index, j->own, j->majority);
         else if (j->verdict == OUTCOMES_UNDECIDED)
                 rq_log_write(LOG_ERR, fields,
                              "The nodes have different %s index %" PRIu64 ", node \"%s\"%s %016" PRIx64
                              ", and no majority agrees: "
                              "nothing is done about it. Compare the databases, and remove the nodes whose is wrong",
-                             what, j->index, name_of(c, t->id), self, j->own);
+                             what, j->index, node_member_name(d->node, t->id), self, j->own);
         else
                 rq_log_write(LOG_NOTICE, fields,
                              "Node \"%s\"%s agrees with a majority of the nodes again, at index %" PRIu64,
-                             name_of(c, t->id), self, j->index);
+                             node_member_name(d->node, t->id), self, j->index);
 }
 
-static void note_content(divergence *d, raft_id id, const outcomes_judgement *j) {
-        if (j->verdict != OUTCOMES_DIFFERENT || !j->content || id == d->c->raft_id || !peers_is_up(d->c->peers, id))
+static void note_content(struct divergence *d, raft_id id, const outcomes_judgement *j) {
+        if (j->verdict != OUTCOMES_DIFFERENT || !j->content || id == d->node->raft_id ||
+            !peers_is_up(d->node->peers, id))
                 return;
         d->content_id = id;
         d->content_index = j->index;
@@ -459,7 +420,7 @@ static void note_content(divergence *d, raft_id id, const outcomes_judgement *j)
 
 /* Logs each change of what is known of a member, in one line. Not knowing is no news: that is so
  * between beginning anew and the next mark. */
-static void say(divergence *d, raft_id id, uint64_t now_us) {
+static void say(struct divergence *d, raft_id id, uint64_t now_us) {
         const outcomes_judgement j = outcomes_judge(&d->outcomes, id);
         const outcomes_member *m = outcomes_find(&d->outcomes, id);
         told *t = told_of(d, id);
@@ -481,7 +442,7 @@ static void say(divergence *d, raft_id id, uint64_t now_us) {
 
 /* Remembers a dispute beyond the few marks that are kept. It ends when a majority confirms this node, or when one of
  * the two stores starts again. */
-static void note_dispute(divergence *d, const outcomes_judgement *own) {
+static void note_dispute(struct divergence *d, const outcomes_judgement *own) {
         outcomes_set confirming = 0;
         bool is_open = false;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
@@ -504,15 +465,14 @@ static void note_dispute(divergence *d, const outcomes_judgement *own) {
                 d->dispute.id = 0;
 }
 
-bool divergence_is_disputed(const divergence *d) { return d->dispute.id != 0; }
+bool divergence_is_disputed(const struct divergence *d) { return d->dispute.id != 0; }
 
 /* --- the leader ------------------------------------------------------------- */
 
 /* Hands leadership over. This leader's store lacks the outcomes of the majority, and a member that
  * has them is to lead: best one that agrees in all else, too, and then the one whose log is
  * furthest. Another may need a snapshot first, and this store can't give one. */
-static void hand_over(divergence *d, const outcomes_judgement *j, uint64_t now_us) {
-        consensus *c = d->c;
+static void hand_over(struct divergence *d, const outcomes_judgement *j, uint64_t now_us) {
         peers_view view;
         raft_progress_view progress;
         raft_id next = 0;
@@ -523,10 +483,10 @@ static void hand_over(divergence *d, const outcomes_judgement *j, uint64_t now_u
         d->transfer_us = now_us;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 const outcomes_member *m = &d->outcomes.members[i];
-                if (m->id == 0 || !m->voter || m->id == c->raft_id ||
+                if (m->id == 0 || !m->voter || m->id == d->node->raft_id ||
                     !outcomes_has(&d->outcomes, m->id, j->index, j->majority) ||
-                    !peers_view_of(c->peers, m->id, &view) || !view.up ||
-                    !raft_progress_of(driver_raft(c->driver), m->id, &progress))
+                    !peers_view_of(d->node->peers, m->id, &view) || !view.up ||
+                    !raft_progress_of(node_raft(d->node), m->id, &progress))
                         continue;
                 const bool agrees = outcomes_judge(&d->outcomes, m->id).verdict != OUTCOMES_DIFFERENT;
                 if (next != 0 && (agrees != next_agrees ? next_agrees : progress.match <= furthest))
@@ -535,29 +495,28 @@ static void hand_over(divergence *d, const outcomes_judgement *j, uint64_t now_u
                 next_agrees = agrees;
                 furthest = progress.match;
         }
-        if (next == 0 || driver_transfer(c->driver, next) < 0)
+        if (next == 0 || driver_transfer(d->node->driver, next) < 0)
                 return;
         rq_log_event(LOG_WARNING, RQ_MSG_DIVERGED,
                      "This node leads, but its outcomes are not those of a majority: handing leadership over "
                      "to node \"%s\"",
-                     name_of(c, next));
-        consensus_wake(c);
+                     node_member_name(d->node, next));
+        node_wake(d->node);
 }
 
 /* Whether a member is still beginning anew. As long as it isn't equal again, no other member may
  * begin. */
-static bool is_busy(divergence *d, uint64_t now_us) {
+static bool is_busy(struct divergence *d, uint64_t now_us) {
         if (d->anew == 0 || outcomes_find(&d->outcomes, d->anew) == NULL || now_us - d->anew_us >= ANEW_US)
                 return false;
         return outcomes_judge(&d->outcomes, d->anew).verdict != OUTCOMES_EQUAL;
 }
 
-static void refute(divergence *d, raft_id id, uint64_t now_us) {
-        consensus *c = d->c;
+static void refute(struct divergence *d, raft_id id, uint64_t now_us) {
         const outcomes_judgement j = outcomes_judge(&d->outcomes, id);
         told *t;
-        if (id == c->raft_id || !outcomes_is_refuted(&j) ||
-            !outcomes_has(&d->outcomes, c->raft_id, j.index, j.majority) || !reach(d, id, &t))
+        if (id == d->node->raft_id || !outcomes_is_refuted(&j) ||
+            !outcomes_has(&d->outcomes, d->node->raft_id, j.index, j.majority) || !reach(d, id, &t))
                 return;
         if (d->anew != id && is_busy(d, now_us))
                 return;
@@ -565,33 +524,32 @@ static void refute(divergence *d, raft_id id, uint64_t now_us) {
                 d->anew_us = now_us;
         d->anew = id;
         const peer_refuted message = {
-                .from = c->raft_id,
+                .from = d->node->raft_id,
                 .to = id,
-                .term = raft_term_of(driver_raft(c->driver)),
+                .term = node_term(d->node),
                 .index = j.index,
                 .own = j.own,
                 .majority = j.majority,
         };
-        (void) peers_send_refuted(c->peers, &message);
+        (void) peers_send_refuted(d->node->peers, &message);
 }
 
-static void lead(divergence *d, const membership *now, uint64_t now_us) {
-        const consensus *c = d->c;
-        const raft *r = driver_raft(c->driver);
+static void lead(struct divergence *d, const membership *now, uint64_t now_us) {
+        const raft *r = node_raft(d->node);
         if (raft_role_of(r) != RAFT_LEADER || !raft_commit_is_current(r) || raft_transfer_is_under_way(r) ||
             now->joint) {
                 d->anew = 0;
                 return;
         }
-        const outcomes_judgement own = outcomes_judge(&d->outcomes, c->raft_id);
+        const outcomes_judgement own = outcomes_judge(&d->outcomes, d->node->raft_id);
         if (own.verdict == OUTCOMES_DIFFERENT) {
                 hand_over(d, &own, now_us);
                 return;
         }
-        if (c->store_out &&
+        if (d->node->store.out &&
             now_us - d->transfer_us >= TRANSFER_US) { /* the store has started anew, and nothing is compared yet */
                 d->transfer_us = now_us;
-                (void) driver_transfer(c->driver, 0);
+                (void) driver_transfer(d->node->driver, 0);
         }
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 if (d->outcomes.members[i].id != 0)
@@ -603,10 +561,10 @@ static void lead(divergence *d, const membership *now, uint64_t now_us) {
 /* Whether this node's store is to get no entries until its extensions are the leader's. This
  * concerns learners only: voters are changed one by one while writes go on. A learner that is new
  * waits until it knows the leader's extensions; any other learner has been fed before. */
-static bool must_hold(const divergence *d, raft_index index) {
-        const raft *r = driver_raft(d->c->driver);
+static bool must_hold(const struct divergence *d, raft_index index) {
+        const raft *r = node_raft(d->node);
         divergence_view leader;
-        if (d->c->unformed || d->profile.digest == 0 || raft_is_voter(r))
+        if (node_is_unformed(d->node) || d->profile.digest == 0 || raft_is_voter(r))
                 return false;
         if (!divergence_view_of(d, raft_leader_of(r), &leader) || leader.profile == 0)
                 return index == 0;
@@ -617,14 +575,14 @@ static bool must_hold(const divergence *d, raft_index index) {
  * cluster's initial value, so an empty store with another one needs a snapshot. This is decided once, by the first
  * profiles that are heard: a later switch must not discard a database that has been serving. Returns whether a
  * snapshot was requested. */
-static bool reseeds_instead_of_replay(divergence *d) {
-        const raft *r = driver_raft(d->c->driver);
+static bool reseeds_instead_of_replay(struct divergence *d) {
+        const raft *r = node_raft(d->node);
         bool differs = false, heard = false;
-        if (!d->replay_unchecked || d->c->unformed)
+        if (!d->replay_unchecked || node_is_unformed(d->node))
                 return false;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 const outcomes_member *m = &d->outcomes.members[i];
-                if (m->id == 0 || m->id == d->c->raft_id || m->profile == 0)
+                if (m->id == 0 || m->id == d->node->raft_id || m->profile == 0)
                         continue;
                 const bool switched = (m->foreign_keys & PROFILE_KEYS_SWITCHED) != 0;
                 heard |= switched || m->id == raft_leader_of(r) || raft_role_of(r) == RAFT_LEADER;
@@ -634,26 +592,26 @@ static bool reseeds_instead_of_replay(divergence *d) {
                 d->replay_unchecked = !heard;
                 return false;
         }
-        if (reseed_store(d->c, raft_commit_of(r) ?: 1, "the log begins with another -fk than this node has") < 0)
+        if (reseed_store(d->node, raft_commit_of(r) ?: 1, "the log begins with another -fk than this node has") < 0)
                 return true; /* the store is gone, and will send FETCH again */
         d->replay_unchecked = d->holds_feed = false;
         return true;
 }
 
 /* Whether the replay waits for that decision. Not for long: the other stores may be down. */
-static bool awaits_profiles(divergence *d) {
+static bool awaits_profiles(struct divergence *d) {
         const uint64_t now_us = rq_clock_mono_us();
         if (!d->replay_unchecked || d->replay_from_us == 0 || others(d) == NULL)
                 return false;
-        if (raft_leader_of(driver_raft(d->c->driver)) == 0)
+        if (node_leader(d->node) == 0)
                 d->replay_from_us = now_us + PROFILES_US;
         return now_us < d->replay_from_us;
 }
 
-bool divergence_holds_feed(divergence *d, raft_index index) {
-        const bool has_log = !d->c->unformed && raft_trail_of(driver_raft(d->c->driver))->last > FOUNDING_INDEX;
+bool divergence_holds_feed(struct divergence *d, raft_index index) {
+        const bool has_log = !node_is_unformed(d->node) && raft_trail_of(node_raft(d->node))->last > FOUNDING_INDEX;
         d->replay_from_us = has_log ? rq_clock_mono_us() + PROFILES_US : 0;
-        d->replay_unchecked = index == 0 && d->c->last_fetch.wanted == 0 && d->profile.digest != 0;
+        d->replay_unchecked = index == 0 && d->node->store.last_fetch.wanted == 0 && d->profile.digest != 0;
         d->holds_feed = false;
         d->held_index = index;
         if (reseeds_instead_of_replay(d))
@@ -662,23 +620,26 @@ bool divergence_holds_feed(divergence *d, raft_index index) {
         return d->holds_feed;
 }
 
-static void feed_again(divergence *d) {
+static void feed_again(struct divergence *d) {
         if (reseeds_instead_of_replay(d) || !d->holds_feed || must_hold(d, d->held_index) || awaits_profiles(d))
                 return;
         d->holds_feed = false;
-        store_stream_open(d->c, &d->c->last_fetch);
+        store_stream_open(d->node, &d->node->store.last_fetch);
 }
 
-/* --- the turn --------------------------------------------------------------- */
+/* --- the step --------------------------------------------------------------- */
 
-uint64_t divergence_deadline_us(const divergence *d) { return others(d) != NULL ? d->next_us : UINT64_MAX; }
+static uint64_t next_deadline_us(const void *arg) {
+        const struct divergence *d = arg;
+        return others(d) != NULL ? d->next_us : UINT64_MAX;
+}
 
-void divergence_turn(divergence *d) {
-        const consensus *c = d->c;
+static void step(void *arg) {
+        struct divergence *d = arg;
         const membership *now = others(d);
         const uint64_t now_us = rq_clock_mono_us();
-        d->c->store_refuted = d->c->store_refuted && now != NULL;
-        if (now == NULL && d->holds_feed && !c->stopping) /* the last other member has left */
+        d->node->store.refuted = d->node->store.refuted && now != NULL;
+        if (now == NULL && d->holds_feed && !node_is_stopping(d->node)) /* the last other member has left */
                 feed_again(d);
         const bool is_due = now_us >= d->next_us;
         if (now == NULL || (!RQ_TAKE(d->has_new_digest, false) && !is_due))
@@ -703,10 +664,10 @@ void divergence_turn(divergence *d) {
                         log_profile(d, m);
                 say(d, m->id, now_us);
         }
-        const outcomes_judgement own = outcomes_judge(&d->outcomes, c->raft_id);
-        if (d->c->store_refuted != outcomes_is_refuted(&own)) {
-                d->c->store_refuted = !d->c->store_refuted;
-                store_stream_refuted(d->c);
+        const outcomes_judgement own = outcomes_judge(&d->outcomes, d->node->raft_id);
+        if (d->node->store.refuted != outcomes_is_refuted(&own)) {
+                d->node->store.refuted = !d->node->store.refuted;
+                store_stream_refuted(d->node);
         }
         note_dispute(d, &own);
         feed_again(d);
@@ -715,7 +676,7 @@ void divergence_turn(divergence *d) {
 
 /* --- status ----------------------------------------------------------------- */
 
-bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_view) {
+bool divergence_view_of(const struct divergence *d, raft_id id, divergence_view *ret_view) {
         const outcomes_member *m = outcomes_find((outcomes_table *) (uintptr_t) &d->outcomes, id);
         if (m == NULL)
                 return false;
@@ -729,15 +690,15 @@ bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_vi
         return true;
 }
 
-outcomes_judgement divergence_summary_of(const divergence *d, raft_id id) {
-        outcomes_judgement j = outcomes_summarize(&d->outcomes, d->c->raft_id, id);
-        const raft_index applied = driver_stream(d->c->driver)->applied;
+outcomes_judgement divergence_summary_of(const struct divergence *d, raft_id id) {
+        outcomes_judgement j = outcomes_summarize(&d->outcomes, d->node->raft_id, id);
+        const raft_index applied = driver_stream(d->node->driver)->applied;
         if (j.verdict == OUTCOMES_EQUAL && j.index > applied) /* a database is still running an earlier write */
                 j.index = applied;
         return j;
 }
 
-bool divergence_same_extensions(const divergence *d, raft_id id) {
+bool divergence_same_extensions(const struct divergence *d, raft_id id) {
         divergence_view view;
         if (d->profile.digest == 0 || !divergence_view_of(d, id, &view) ||
             (view.profile == 0 && d->profile.extensions == 0))
@@ -754,3 +715,18 @@ const char *divergence_verdict_text(outcomes_verdict verdict) {
         }
         return "unknown";
 }
+
+rq_err divergence_init(struct divergence *d, node_context *node) {
+        d->node = node;
+        return RQ_OK;
+}
+
+static void release(void *arg) {
+        struct divergence *d = arg;
+        outcomes_done(&d->outcomes);
+        mark_table_done(&d->early_marks);
+}
+
+const part divergence_part = {
+        .size = sizeof(struct divergence), .step = step, .deadline_us = next_deadline_us, .done = release,
+};

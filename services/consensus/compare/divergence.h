@@ -8,37 +8,35 @@
 #ifndef RQ_CONSENSUS_DIVERGENCE_H
 #define RQ_CONSENSUS_DIVERGENCE_H
 
+#include "context/part.h"
 #include "core/outcomes.h"
-#include "node/consensus.h"
 
-typedef struct divergence divergence;
+struct divergence;
+extern const part divergence_part;
+rq_err divergence_init(struct divergence *d, node_context *node);
 
-rq_err divergence_new(consensus *c, divergence **ret_divergence); /* RQ_ENOMEM */
-divergence *divergence_free(divergence *d);                       /* accepts NULL, returns it */
-
-/* The callbacks of c->peers. */
-peers_outcomes divergence_peers(consensus *c);
+/* Messages of other members. */
+void divergence_on_profile(struct divergence *d, const peer_profile *profile);
+void divergence_on_outcomes(struct divergence *d, const peer_outcomes *said);
+void divergence_on_refuted(struct divergence *d, const peer_refuted *said);
 
 /* The store has sent FETCH: it is there, and its database may be another one. What was known of its
  * marks is forgotten, and it tells them again. profile: with digest 0 the store is of an older
  * build. */
-void divergence_on_fetch(divergence *d, const peer_profile *profile);
+void divergence_on_fetch(struct divergence *d, const peer_profile *profile);
 /* The store has applied a switch of foreign keys, and has this profile now. */
-void divergence_on_switch(divergence *d, uint64_t profile);
-void divergence_on_marks(divergence *d, const database_mark *marks, size_t count);
-void divergence_on_digest(divergence *d, outcome_mark digest); /* the digest of a piece of the content */
+void divergence_on_switch(struct divergence *d, uint64_t profile);
+void divergence_on_marks(struct divergence *d, const database_mark *marks, size_t count);
+void divergence_on_digest(struct divergence *d, outcome_mark digest); /* the digest of a piece of the content */
 /* A connected member whose content a majority refutes, by the piece at *ret_index. 0: there is
  * none. */
-raft_id divergence_by_content(const divergence *d, raft_index *ret_index);
-bool divergence_digest_of(const divergence *d, raft_id id, raft_index index, uint64_t *ret_hash);
+raft_id divergence_by_content(const struct divergence *d, raft_index *ret_index);
+bool divergence_digest_of(const struct divergence *d, raft_id id, raft_index index, uint64_t *ret_hash);
 
-const outcomes_table *divergence_outcomes(const divergence *d);
+const outcomes_table *divergence_outcomes(const struct divergence *d);
 
 /* Whether a connected member has another database than before, of which nothing was compared yet. */
-bool divergence_wants_digests(const divergence *d);
-
-void divergence_turn(divergence *d);
-uint64_t divergence_deadline_us(const divergence *d); /* UINT64_MAX: none */
+bool divergence_wants_digests(const struct divergence *d);
 
 /* For status. False: id isn't a member. */
 typedef struct divergence_view {
@@ -48,22 +46,22 @@ typedef struct divergence_view {
         uint32_t extensions;
         const char *sqlite_version; /* ""; borrowed */
 } divergence_view;
-bool divergence_view_of(const divergence *d, raft_id id, divergence_view *ret_view);
+bool divergence_view_of(const struct divergence *d, raft_id id, divergence_view *ret_view);
 /* See outcomes_summarize(). */
-outcomes_judgement divergence_summary_of(const divergence *d, raft_id id);
+outcomes_judgement divergence_summary_of(const struct divergence *d, raft_id id);
 /* Whether our store, which asks for what follows index, is to get nothing of the log for now. That
  * is so for a learner with other extensions than the leader, since it would come to other results.
  * The store gets the log when that has changed, or when it is known not to be so. An empty store that would replay
  * the log with the wrong -fk gets a snapshot instead. */
-bool divergence_holds_feed(divergence *d, raft_index index);
+bool divergence_holds_feed(struct divergence *d, raft_index index);
 
 /* Whether this member may vote, as far as extensions go. With other extensions than this node it
  * could lead, and answer with other results. If this node has extensions, it waits for a member
  * that hasn't told its own. */
-bool divergence_same_extensions(const divergence *d, raft_id id);
+bool divergence_same_extensions(const struct divergence *d, raft_id id);
 const char *divergence_verdict_text(outcomes_verdict verdict);
 
 /* Whether another member, even one that is down now, has disagreed with this node, and no majority has decided. */
-bool divergence_is_disputed(const divergence *d);
+bool divergence_is_disputed(const struct divergence *d);
 
 #endif

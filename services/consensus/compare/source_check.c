@@ -1,13 +1,8 @@
 #include "compare/source_check.h"
 
-#include <stdlib.h>
-
+#include "base/assert.h"
 #include "base/clock.h"
-#include "compare/comparison.h"
-#include "compare/divergence.h"
-#include "compare/stuck.h"
 #include "log/log_fields.h"
-#include "snapshot/snapshot_out.h"
 
 enum {
         RECHECK_US = 60 * 1000 * 1000, /* how long a disputed database stays so without another comparison */
@@ -22,7 +17,21 @@ typedef enum check_state {
         CHECK_DISPUTED,
 } check_state;
 
+static const snapshot_source sources[] = {
+        [CHECK_NONE]       = SOURCE_VERIFIED,
+        [CHECK_RUNNING]    = SOURCE_WITHHELD,
+        [CHECK_PASSED]     = SOURCE_VERIFIED,
+        [CHECK_UNVERIFIED] = SOURCE_UNVERIFIED,
+        [CHECK_DISPUTED]   = SOURCE_WITHHELD,
+};
+
 struct source_check {
+        node_context *node;
+        struct comparison *comparison;
+        const struct divergence *divergence;
+        struct snapshot_sends *snapshot_sends;
+        const struct stuck *stuck;
+
         check_state state;
         raft_term term;
         uint64_t disputed_us;
@@ -39,26 +48,24 @@ typedef struct survey {
         bool can_commit;        /* the pieces of a comparison are entries of the log */
 } survey;
 
-source_check *source_check_new(void) { return calloc(1, sizeof(source_check)); }
-
-static bool follows_log(const consensus *c, raft_id id) {
-        return peers_is_up(c->peers, id) && !snapshot_sends_is_needed(c->sends, id);
+static bool follows_log(const struct source_check *s, raft_id id) {
+        return peers_is_up(s->node->peers, id) && !snapshot_sends_is_needed(s->snapshot_sends, id);
 }
 
-static survey survey_members(const consensus *c, const membership *m) {
+static survey survey_members(const struct source_check *s, const membership *m) {
         survey found = {0};
         uint32_t voters = 0, acknowledging = 0;
         for (uint32_t i = 0; i < m->count; i++) {
                 const member *one = &m->members[i];
                 const raft_id id = membership_raft_id(&one->disk_uuid);
                 raft_progress_view progress;
-                const bool is_up = id != c->raft_id && peers_is_up(c->peers, id) &&
-                                   raft_progress_of(driver_raft(c->driver), id, &progress);
+                const bool is_up = id != s->node->raft_id && peers_is_up(s->node->peers, id) &&
+                                   raft_progress_of(node_raft(s->node), id, &progress);
                 voters += one->voter;
-                acknowledging += one->voter && (id == c->raft_id || (is_up && progress.state != RAFT_SNAPSHOT));
+                acknowledging += one->voter && (id == s->node->raft_id || (is_up && progress.state != RAFT_SNAPSHOT));
                 if (!is_up || one->witness)
                         continue;
-                if (follows_log(c, id)) {
+                if (follows_log(s, id)) {
                         found.current++;
                         found.current_ids ^= id;
                 } else {
@@ -69,22 +76,22 @@ static survey survey_members(const consensus *c, const membership *m) {
         return found;
 }
 
-static void pass_over_others(consensus *c, const membership *m) {
+static void pass_over_others(struct source_check *s, const membership *m) {
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (id != c->raft_id && !m->members[i].witness && !follows_log(c, id))
-                        comparison_pass_over(c, id);
+                if (id != s->node->raft_id && !m->members[i].witness && !follows_log(s, id))
+                        comparison_pass_over(s->comparison, id);
         }
 }
 
-static check_state refuse(consensus *c, const member *receiver) {
+static check_state refuse(struct source_check *s, const member *receiver) {
         rq_log_event(LOG_ERR, RQ_MSG_DIVERGED,
                      "Node \"%s\" gets no snapshot: another node has different rows than this leader, and no majority "
                      "confirms the leader's. List the tables with rqctl consistency, and stop the node whose rows "
                      "are wrong. Then restart the other of the two. Once node \"%s\" is ready, run "
                      "rqd recover --rebuild on the stopped node, and start it",
                      receiver->node_id, receiver->node_id);
-        c->source_check->disputed_us = rq_clock_mono_us();
+        s->disputed_us = rq_clock_mono_us();
         return CHECK_DISPUTED;
 }
 
@@ -94,8 +101,8 @@ static check_state send_unverified(const member *receiver) {
         return CHECK_UNVERIFIED;
 }
 
-static check_state conclude(consensus *c, const member *receiver) {
-        switch (comparison_result_of(c)) {
+static check_state conclude(struct source_check *s, const member *receiver) {
+        switch (comparison_result_of(s->comparison)) {
         case COMPARISON_PENDING:
                 return CHECK_RUNNING;
         case COMPARISON_CONFIRMED:
@@ -105,15 +112,16 @@ static check_state conclude(consensus *c, const member *receiver) {
         case COMPARISON_DISPUTED:
                 break;
         }
-        return refuse(c, receiver);
+        return refuse(s, receiver);
 }
 
 /* Whether another member has a database, even if it is down. A dispute outlasts the failure of the node that raised it:
  * that node may be the one that is right. */
-static bool has_other_database(const consensus *c, const membership *m) {
+static bool has_other_database(const struct source_check *s, const membership *m) {
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (id != c->raft_id && !m->members[i].witness && !snapshot_sends_is_needed(c->sends, id))
+                if (id != s->node->raft_id && !m->members[i].witness &&
+                    !snapshot_sends_is_needed(s->snapshot_sends, id))
                         return true;
         }
         return false;
@@ -121,56 +129,72 @@ static bool has_other_database(const consensus *c, const membership *m) {
 
 /* Whether the check is kept although no receiver is connected. If each reconnect restarted it, a comparison that takes
  * longer than the receiver's connections last would never end. */
-static bool awaits_receiver(const consensus *c) {
-        const source_check *s = c->source_check;
+static bool awaits_receiver(const struct source_check *s) {
         return s->state != CHECK_NONE && s->state != CHECK_DISPUTED &&
-               snapshot_sends_is_needed(c->sends, s->receiver) && rq_clock_mono_us() - s->receiver_us < ABSENCE_US;
+               snapshot_sends_is_needed(s->snapshot_sends, s->receiver) &&
+               rq_clock_mono_us() - s->receiver_us < ABSENCE_US;
 }
 
-static check_state next_state(consensus *c, const membership *m) {
-        source_check *s = c->source_check;
-        const survey found = survey_members(c, m);
+static check_state next_state(struct source_check *s, const membership *m) {
+        rq_assert(node_leads(s->node) && s->term == node_term(s->node));
+        const survey found = survey_members(s, m);
         /* Without these, waiting for a comparison would keep the cluster from recovering. */
-        const bool can_compare = found.current > 0 && found.can_commit && !stuck_is_here(c) && !c->store_full;
-        if (s->state == CHECK_DISPUTED && has_other_database(c, m)) {
+        const bool can_compare = found.current > 0 && found.can_commit && !stuck_is_here(s->stuck) &&
+                                 !s->node->store.full;
+        if (s->state == CHECK_DISPUTED && has_other_database(s, m)) {
                 const bool is_due = found.current_ids != s->compared_ids ||
                                     rq_clock_mono_us() - s->disputed_us >= RECHECK_US;
                 if (!can_compare || !is_due)
                         return CHECK_DISPUTED;
         }
         if (found.receiver == NULL)
-                return awaits_receiver(c) ? s->state : CHECK_NONE;
+                return awaits_receiver(s) ? s->state : CHECK_NONE;
         s->receiver = membership_raft_id(&found.receiver->disk_uuid);
         s->receiver_us = rq_clock_mono_us();
         if (s->state == CHECK_PASSED || s->state == CHECK_UNVERIFIED)
                 return s->state;
-        if (!can_compare && !has_other_database(c, m))
+        if (!can_compare && !has_other_database(s, m))
                 return CHECK_PASSED;
         if (!can_compare) /* the dispute may be from an earlier term */
-                return divergence_is_disputed(c->divergence) ? refuse(c, found.receiver)
+                return divergence_is_disputed(s->divergence) ? refuse(s, found.receiver)
                                                              : send_unverified(found.receiver);
         if (s->state != CHECK_RUNNING) {
                 rq_log_notice("Comparing the database with other nodes before node \"%s\" gets a snapshot of it",
                               found.receiver->node_id);
                 s->compared_ids = found.current_ids;
-                comparison_restart(c); /* an earlier one may have compared databases that are gone */
+                comparison_restart(s->comparison); /* an earlier one may have compared databases that are gone */
         }
-        pass_over_others(c, m);
-        return conclude(c, found.receiver);
+        pass_over_others(s, m);
+        return conclude(s, found.receiver);
 }
 
-bool source_check_delays(const consensus *c, raft_id id) {
-        return c->source_check->state == CHECK_RUNNING && peers_is_up(c->peers, id) &&
-               snapshot_sends_is_needed(c->sends, id);
+bool source_check_delays(const struct source_check *s, raft_id id) {
+        return s->state == CHECK_RUNNING && peers_is_up(s->node->peers, id) &&
+               snapshot_sends_is_needed(s->snapshot_sends, id);
 }
 
-void source_check_turn(consensus *c) {
-        source_check *s = c->source_check;
-        const raft *r = driver_raft(c->driver);
-        const membership *m = driver_membership(c->driver, NULL);
-        if (s->term != raft_term_of(r))
-                *s = (source_check) { .term = raft_term_of(r) };
-        s->state = m != NULL && m->count > 2 && raft_role_of(r) == RAFT_LEADER ? next_state(c, m) : CHECK_NONE;
-        c->snapshots_held = s->state == CHECK_RUNNING || s->state == CHECK_DISPUTED;
-        c->snapshots_unverified = s->state == CHECK_UNVERIFIED;
+static void step(void *arg) {
+        struct source_check *s = arg;
+        const raft *r = node_raft(s->node);
+        const membership *m = node_members(s->node);
+        if (s->term != raft_term_of(r)) {
+                s->term = raft_term_of(r);
+                s->state = CHECK_NONE;
+                s->compared_ids = 0;
+        }
+        s->state = m != NULL && m->count > 2 && raft_role_of(r) == RAFT_LEADER ? next_state(s, m) : CHECK_NONE;
+        snapshot_sends_set_source(s->snapshot_sends, sources[s->state]);
 }
+
+rq_err source_check_init(struct source_check *s, node_context *node, struct comparison *comparison,
+                         const struct divergence *divergence, struct snapshot_sends *snapshot_sends,
+                         const struct stuck *stuck) {
+        s->node = node;
+        s->comparison = comparison;
+        s->divergence = divergence;
+        s->snapshot_sends = snapshot_sends;
+        s->stuck = stuck;
+        return RQ_OK;
+}
+
+const part source_check_part = { .size = sizeof(struct source_check), .step = step };

@@ -5,15 +5,19 @@
 #ifndef RQ_CONSENSUS_SOURCE_CHECK_H
 #define RQ_CONSENSUS_SOURCE_CHECK_H
 
-#include "node/consensus.h"
+#include "compare/comparison.h"
+#include "compare/divergence.h"
+#include "compare/stuck.h"
+#include "context/part.h"
+#include "snapshot/snapshot_out.h"
 
-typedef struct source_check source_check;
-source_check *source_check_new(void); /* NULL: out of memory. Freed with free() */
-
-/* Sets c->snapshots_held and c->snapshots_unverified. To be called before snapshot_sends_turn(). */
-void source_check_turn(consensus *c);
+struct source_check;
+extern const part source_check_part;
+rq_err source_check_init(struct source_check *s, node_context *node, struct comparison *comparison,
+                         const struct divergence *divergence, struct snapshot_sends *snapshot_sends,
+                         const struct stuck *stuck);
 
 /* Whether this member is connected, and its snapshot waits for the comparison. */
-bool source_check_delays(const consensus *c, raft_id id);
+bool source_check_delays(const struct source_check *s, raft_id id);
 
 #endif

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -21,6 +20,8 @@ enum {
 
 /* An entry that a store can't get past. */
 struct stuck {
+        node_context *node;
+
         raft_index own;             /* the entry that this node's store is stuck at; 0: none */
         bool held;                  /* it is so for lack of room */
         raft_index lacks;           /* the entry that needs more disk than this node has; 0: none */
@@ -34,47 +35,37 @@ struct stuck {
         uint64_t next_us, said_us;
 };
 
-rq_err stuck_new(stuck **ret_stuck) {
-        *ret_stuck = calloc(1, sizeof **ret_stuck);
-        return *ret_stuck != NULL ? RQ_OK : RQ_ENOMEM;
-}
-
-stuck *stuck_free(stuck *s) {
-        free(s);
-        return NULL;
-}
-
-bool stuck_is_here(const consensus *c) { return c->stuck->own != 0; }
+bool stuck_is_here(const struct stuck *s) { return s->own != 0; }
 
 /* --- the own store ---------------------------------------------------------- */
 
-void stuck_on_fetch(consensus *c) {
-        c->stuck->own = c->stuck->lacks = 0;
-        c->stuck->old = raft_trail_of(driver_raft(c->driver))->last;
-        c->stuck->hold = false;
-        c->stuck->told_until = 0;
+void stuck_on_fetch(struct stuck *s) {
+        s->own = s->lacks = 0;
+        s->old = raft_trail_of(node_raft(s->node))->last;
+        s->hold = false;
+        s->told_until = 0;
 }
 
 /* Whether the store was told to leave the entry out. It may have said that it is stuck before it read that. */
-static bool was_told(const consensus *c, raft_index index) {
-        const left_outs *list = driver_left_out(c->driver);
+static bool was_told(const struct stuck *s, raft_index index) {
+        const left_outs *list = driver_left_out(s->node->driver);
         for (size_t i = 0; i < list->count; i++)
-                if (list->v[i].index == index && list->v[i].by_index <= c->stuck->told_until)
+                if (list->v[i].index == index && list->v[i].by_index <= s->told_until)
                         return true;
         return false;
 }
 
-void stuck_on_store(consensus *c, raft_index index, Rq__Stuck__Why why) {
-        if (was_told(c, index))
+void stuck_on_store(struct stuck *s, raft_index index, Rq__Stuck__Why why) {
+        if (was_told(s, index))
                 return;
         if (why == RQ__STUCK__WHY__LACKS_ROOM) {
-                c->stuck->lacks = index > c->stuck->old ? index : 0;
+                s->lacks = index > s->old ? index : 0;
         } else {
-                c->stuck->own = index;
-                c->stuck->held = why == RQ__STUCK__WHY__HELD;
+                s->own = index;
+                s->held = why == RQ__STUCK__WHY__HELD;
         }
-        c->stuck->next_us = 0;
-        consensus_wake(c);
+        s->next_us = 0;
+        node_wake(s->node);
 }
 
 static rq_err send_leave_out(ipc_link *store, const Rq__LeaveOut *body, uint8_t packed[static PACKED_BYTES]) {
@@ -84,25 +75,25 @@ static rq_err send_leave_out(ipc_link *store, const Rq__LeaveOut *body, uint8_t 
 }
 
 /* Has the store promise that it doesn't try the entry any more. The leader repeats that until all have. */
-static rq_err hold_store(consensus *c, ipc_link *store) {
+static rq_err hold_store(struct stuck *s, ipc_link *store) {
         uint8_t packed[PACKED_BYTES];
         Rq__LeaveOut body = RQ__LEAVE_OUT__INIT;
-        if (!c->stuck->hold || ipc_link_protocol_minor(store) < IPC_MINOR_LEAVE_OUT)
+        if (!s->hold || ipc_link_protocol_minor(store) < IPC_MINOR_LEAVE_OUT)
                 return RQ_OK;
-        c->stuck->hold = false;
-        body.hold = c->stuck->lacks;
+        s->hold = false;
+        body.hold = s->lacks;
         return send_leave_out(store, &body, packed);
 }
 
-rq_err stuck_tell_store(consensus *c, ipc_link *store) {
-        const left_outs *list = driver_left_out(c->driver);
-        const raft_index appliable = raft_appliable_of(driver_raft(c->driver));
+rq_err stuck_tell_store(struct stuck *s, ipc_link *store) {
+        const left_outs *list = driver_left_out(s->node->driver);
+        const raft_index appliable = raft_appliable_of(node_raft(s->node));
         uint64_t indexes[TOLD_AT_A_TIME];
         uint8_t packed[PACKED_BYTES];
-        rq_err r = hold_store(c, store);
+        rq_err r = hold_store(s, store);
         for (size_t i = 0; i < list->count && r >= 0 && ipc_link_protocol_minor(store) >= IPC_MINOR_LEAVE_OUT;) {
                 Rq__LeaveOut body = RQ__LEAVE_OUT__INIT;
-                raft_index until = c->stuck->told_until;
+                raft_index until = s->told_until;
                 for (; i < list->count && body.n_indexes < TOLD_AT_A_TIME; i++)
                         if (list->v[i].by_index > until && list->v[i].by_index <= appliable) {
                                 until = list->v[i].by_index;
@@ -116,99 +107,98 @@ rq_err stuck_tell_store(consensus *c, ipc_link *store) {
                 r = send_leave_out(store, &body, packed);
                 if (r < 0)
                         break;
-                c->stuck->told_until = until;
+                s->told_until = until;
                 for (size_t k = 0; k < body.n_indexes; k++)
-                        if (indexes[k] == c->stuck->own)
-                                c->stuck->own = 0;
+                        if (indexes[k] == s->own)
+                                s->own = 0;
         }
         return r;
 }
 
 /* How far this node's store has applied the log. Without an open stream this is 0, since it isn't
  * known whose database the store has. */
-static raft_index applied_here(const consensus *c) {
-        const stream *s = driver_stream(c->driver);
+static raft_index applied_here(const node_context *node) {
+        const stream *s = driver_stream(node->driver);
         return s->state == STREAM_OPEN ? s->applied : 0;
 }
 
 /* --- words ------------------------------------------------------------------ */
 
-static void say_to(consensus *c, raft_id to, obstacle_word word, raft_index index) {
+static void say_to(node_context *node, raft_id to, obstacle_word word, raft_index index) {
         const peer_obstacle said = {
-                .from = c->raft_id,
+                .from = node->raft_id,
                 .to = to,
-                .term = raft_term_of(driver_raft(c->driver)),
+                .term = node_term(node),
                 .index = index,
                 .word = word,
         };
-        (void) peers_send_obstacle(c->peers, &said); /* repeated as long as it matters */
+        (void) peers_send_obstacle(node->peers, &said); /* repeated as long as it matters */
 }
 
-static obstacle_word own_word(const consensus *c) { return c->stuck->held ? OBSTACLE_HELD : OBSTACLE_STUCK; }
+static obstacle_word own_word(const struct stuck *s) { return s->held ? OBSTACLE_HELD : OBSTACLE_STUCK; }
 
-static void reply(consensus *c, const peer_obstacle *asked) {
-        if (c->stuck->own != 0 && c->stuck->own <= asked->index)
-                say_to(c, asked->from, own_word(c), c->stuck->own);
-        else if (applied_here(c) >= asked->index)
-                say_to(c, asked->from, OBSTACLE_PASSED, applied_here(c));
+static void reply(struct stuck *s, const peer_obstacle *asked) {
+        if (s->own != 0 && s->own <= asked->index)
+                say_to(s->node, asked->from, own_word(s), s->own);
+        else if (applied_here(s->node) >= asked->index)
+                say_to(s->node, asked->from, OBSTACLE_PASSED, applied_here(s->node));
         /* Otherwise the store is still trying the entry, and the leader asks again. */
 }
 
 /* Has this node get another member's database. The entry stands, since some client may have been
  * told that it was applied. */
-static void get_another_database(consensus *c, raft_index index) {
+static void get_another_database(struct stuck *s, raft_index index) {
         char reason[128];
         (void) snprintf(reason, sizeof reason,
                         "the write at index %" PRIu64 " %s, and another one has applied it", index,
-                        c->stuck->held ? "found no room on this node's disk" : "ends the store of this node");
-        if (reseed_store(c, index, reason) >= 0)
-                c->stuck->own = 0;
+                        s->held ? "found no room on this node's disk" : "ends the store of this node");
+        if (reseed_store(s->node, index, reason) >= 0)
+                s->own = 0;
 }
 
-static void hold(consensus *c, raft_index index) {
-        c->stuck->hold = c->stuck->own == 0 && c->stuck->lacks == index;
-        consensus_wake(c);
+static void hold(struct stuck *s, raft_index index) {
+        s->hold = s->own == 0 && s->lacks == index;
+        node_wake(s->node);
 }
 
-void stuck_on_obstacle(void *arg, const peer_obstacle *said) {
-        consensus *c = arg;
-        const raft *r = driver_raft(c->driver);
-        const membership *now = c->unformed ? NULL : driver_membership(c->driver, NULL);
-        if (now == NULL || c->stopping || c->o.config.witness || said->term != raft_term_of(r))
+void stuck_on_obstacle(struct stuck *s, const peer_obstacle *said) {
+        const raft *r = node_raft(s->node);
+        const membership *now = node_is_unformed(s->node) ? NULL : node_members(s->node);
+        if (now == NULL || node_is_stopping(s->node) || s->node->o.config.witness || said->term != raft_term_of(r))
                 return;
         if (said->word == OBSTACLE_HELD && said->from == raft_leader_of(r)) {
-                hold(c, said->index);
+                hold(s, said->index);
         } else if (raft_role_of(r) == RAFT_LEADER && said->word != OBSTACLE_ASKED) {
-                obstacles_said(&c->stuck->members, said->term, now, said->from, said->word, said->index);
-                c->stuck->next_us = 0;
-                consensus_wake(c);
+                obstacles_said(&s->members, said->term, now, said->from, said->word, said->index);
+                s->next_us = 0;
+                node_wake(s->node);
         } else if (said->from == raft_leader_of(r) && said->word == OBSTACLE_ASKED) {
-                reply(c, said);
-        } else if (said->from == raft_leader_of(r) && said->word == OBSTACLE_PASSED && said->index == c->stuck->own) {
-                get_another_database(c, said->index);
+                reply(s, said);
+        } else if (said->from == raft_leader_of(r) && said->word == OBSTACLE_PASSED && said->index == s->own) {
+                get_another_database(s, said->index);
         }
 }
 
 /* --- the leader ------------------------------------------------------------- */
 
 static bool never_had(const void *arg, raft_id id, raft_index index) {
-        const consensus *c = arg;
-        return membership_is_witness(driver_membership(c->driver, NULL), id) || /* it applies nothing */
-               (id != c->raft_id && driver_never_sent(c->driver, id, index));
+        const struct stuck *s = arg;
+        return membership_is_witness(node_members(s->node), id) || /* it applies nothing */
+               (id != s->node->raft_id && driver_never_sent(s->node->driver, id, index));
 }
 
-bool stuck_waits_for(const consensus *c, raft_id id) {
-        const obstacles *o = &c->stuck->members;
-        const membership *now = driver_membership(c->driver, NULL);
+bool stuck_waits_for(const struct stuck *s, raft_id id) {
+        const obstacles *o = &s->members;
+        const membership *now = node_members(s->node);
         raft_index index;
         bool waits = false;
-        if (c->stuck->own == 0 || now == NULL || o->term != raft_term_of(driver_raft(c->driver)) ||
-            obstacles_judge(o, now, never_had, c, &index) != OBSTACLE_OPEN)
+        if (s->own == 0 || now == NULL || o->term != node_term(s->node) ||
+            obstacles_judge(o, now, never_had, s, &index) != OBSTACLE_OPEN)
                 return false;
         for (uint32_t i = 0; i < now->count; i++) {
                 const raft_id other = membership_raft_id(&now->members[i].disk_uuid);
-                const bool open = obstacles_waits_for(o, other, index) && !never_had(c, other, index);
-                if (obstacles_has_passed(o, other, index) || (open && peers_is_up(c->peers, other)))
+                const bool open = obstacles_waits_for(o, other, index) && !never_had(s, other, index);
+                if (obstacles_has_passed(o, other, index) || (open && peers_is_up(s->node->peers, other)))
                         return false;
                 waits = waits || (open && other == id);
         }
@@ -216,36 +206,36 @@ bool stuck_waits_for(const consensus *c, raft_id id) {
 }
 
 /* Whether the voters need a read replica's database. A replica that merely responds first keeps its role. */
-static bool needs_replica(const consensus *c, const membership *now, raft_index index, uint64_t now_us) {
+static bool needs_replica(const struct stuck *s, const membership *now, raft_index index, uint64_t now_us) {
         for (uint32_t i = 0; i < now->count; i++) {
                 const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
-                if (now->members[i].voter && obstacles_waits_for(&c->stuck->members, id, index) &&
-                    !never_had(c, id, index))
-                        return now_us - c->stuck->asked_us >= VOTERS_WAIT_US;
+                if (now->members[i].voter && obstacles_waits_for(&s->members, id, index) &&
+                    !never_had(s, id, index))
+                        return now_us - s->asked_us >= VOTERS_WAIT_US;
         }
         return true;
 }
 
-static void ask(consensus *c, const membership *now, raft_index index, uint64_t now_us) {
-        const bool says = now_us - c->stuck->said_us >= SAY_US;
-        if (index != c->stuck->asked_index) {
-                c->stuck->asked_index = index;
-                c->stuck->asked_us = now_us;
+static void ask(struct stuck *s, const membership *now, raft_index index, uint64_t now_us) {
+        const bool says = now_us - s->said_us >= SAY_US;
+        if (index != s->asked_index) {
+                s->asked_index = index;
+                s->asked_us = now_us;
         }
-        const bool promotes = needs_replica(c, now, index, now_us);
+        const bool promotes = needs_replica(s, now, index, now_us);
         for (uint32_t i = 0; i < now->count; i++) {
                 const member *m = &now->members[i];
                 const raft_id id = membership_raft_id(&m->disk_uuid);
-                const bool alone = promotes && obstacles_has_passed(&c->stuck->members, id, index);
-                if (id == c->raft_id || !(alone || obstacles_waits_for(&c->stuck->members, id, index)) ||
-                    never_had(c, id, index))
+                const bool alone = promotes && obstacles_has_passed(&s->members, id, index);
+                if (id == s->node->raft_id || !(alone || obstacles_waits_for(&s->members, id, index)) ||
+                    never_had(s, id, index))
                         continue;
-                say_to(c, id, OBSTACLE_ASKED, index);
+                say_to(s->node, id, OBSTACLE_ASKED, index);
                 if (alone)
-                        reseed_make_voter(c, id);
+                        reseed_make_voter(s->node, id);
                 /* A member that is connected usually responds at once, or is still running the entry. */
-                const bool is_up = peers_is_up(c->peers, id);
-                if (!says || (is_up && !alone && now_us - c->stuck->asked_us < SAY_US))
+                const bool is_up = peers_is_up(s->node->peers, id);
+                if (!says || (is_up && !alone && now_us - s->asked_us < SAY_US))
                         continue;
                 char field[48];
                 const char *fields[] = { RQ_MSG_ENTRY_OBSTACLE,
@@ -268,20 +258,19 @@ static void ask(consensus *c, const membership *now, raft_index index, uint64_t 
                                      " %s, and writes wait until node \"%s\" can be asked "
                                      "whether it has applied it: start that node, or remove it from the cluster",
                                      index,
-                                     obstacles_for_room(&c->stuck->members, index)
-                                             ? "finds no room on the disks of the others"
-                                             : "ends the stores that try it",
+                                     obstacles_for_room(&s->members, index) ? "finds no room on the disks of the others"
+                                                                            : "ends the stores that try it",
                                      m->node_id);
         }
         if (says)
-                c->stuck->said_us = now_us;
+                s->said_us = now_us;
 }
 
-static void leave_out(consensus *c, raft_index index) {
-        if (driver_feature_level(c->driver) < LEAVE_OUT_LEVEL) /* an older member would stop at the record */
+static void leave_out(struct stuck *s, raft_index index) {
+        if (driver_feature_level(s->node->driver) < LEAVE_OUT_LEVEL) /* an older member would stop at the record */
                 return;
-        const bool for_room = obstacles_for_room(&c->stuck->members, index);
-        rq_err r = driver_leave_out(c->driver, index, for_room);
+        const bool for_room = obstacles_for_room(&s->members, index);
+        rq_err r = driver_leave_out(s->node->driver, index, for_room);
         if (r < 0)
                 return; /* the log says so already, or it is tried again */
         char field[48];
@@ -290,105 +279,116 @@ static void leave_out(consensus *c, raft_index index) {
         rq_log_write(LOG_WARNING, fields,
                      "The write at index %" PRIu64 " %s: all leave it out", index,
                      for_room ? "needs more disk than any node has" : "ends the store of every node that has it");
-        consensus_wake(c);
+        node_wake(s->node);
 }
 
 /* If the disk of no member has room for an entry, all are to hold it, and then to leave it out. That isn't asked for
  * while a member is away: who holds an entry doesn't go on by itself when there is room. */
-static void hold_all(consensus *c, const membership *now) {
-        const raft_index index = obstacles_all_lack(&c->stuck->members, now, never_had, c);
-        if (index == 0 || driver_feature_level(c->driver) < LEAVE_OUT_LEVEL)
+static void hold_all(struct stuck *s, const membership *now) {
+        const raft_index index = obstacles_all_lack(&s->members, now, never_had, s);
+        if (index == 0 || driver_feature_level(s->node->driver) < LEAVE_OUT_LEVEL)
                 return;
         for (uint32_t i = 0; i < now->count; i++) {
                 const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
-                if (id != c->raft_id && !never_had(c, id, index) && !peers_is_up(c->peers, id))
+                if (id != s->node->raft_id && !never_had(s, id, index) && !peers_is_up(s->node->peers, id))
                         return;
         }
         for (uint32_t i = 0; i < now->count; i++) {
                 const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
-                if (!obstacles_still_tries(&c->stuck->members, id, index))
+                if (!obstacles_still_tries(&s->members, id, index))
                         continue;
-                if (id == c->raft_id)
-                        hold(c, index);
+                if (id == s->node->raft_id)
+                        hold(s, index);
                 else
-                        say_to(c, id, OBSTACLE_HELD, index);
+                        say_to(s->node, id, OBSTACLE_HELD, index);
         }
 }
 
-static void lead(consensus *c, const membership *now, uint64_t now_us) {
-        const raft_term term = raft_term_of(driver_raft(c->driver));
+static void lead(struct stuck *s, const membership *now, uint64_t now_us) {
+        const raft_term term = node_term(s->node);
         raft_index index;
-        if (applied_here(c) >= c->stuck->lacks)
-                c->stuck->lacks = 0;
-        if (c->stuck->lacks != 0)
-                obstacles_said(&c->stuck->members, term, now, c->raft_id, OBSTACLE_LACKS, c->stuck->lacks);
-        if (c->stuck->own != 0)
-                obstacles_said(&c->stuck->members, term, now, c->raft_id, own_word(c), c->stuck->own);
+        if (applied_here(s->node) >= s->lacks)
+                s->lacks = 0;
+        if (s->lacks != 0)
+                obstacles_said(&s->members, term, now, s->node->raft_id, OBSTACLE_LACKS, s->lacks);
+        if (s->own != 0)
+                obstacles_said(&s->members, term, now, s->node->raft_id, own_word(s), s->own);
         else
-                obstacles_said(&c->stuck->members, term, now, c->raft_id, OBSTACLE_PASSED, applied_here(c));
+                obstacles_said(&s->members, term, now, s->node->raft_id, OBSTACLE_PASSED, applied_here(s->node));
         /* The members' stores are told by and by. */
-        const left_outs *decided = driver_left_out(c->driver);
+        const left_outs *decided = driver_left_out(s->node->driver);
         for (size_t i = 0; i < decided->count; i++)
-                obstacles_decided(&c->stuck->members, decided->v[i].index);
-        hold_all(c, now);
-        switch (obstacles_judge(&c->stuck->members, now, never_had, c, &index)) {
+                obstacles_decided(&s->members, decided->v[i].index);
+        hold_all(s, now);
+        switch (obstacles_judge(&s->members, now, never_had, s, &index)) {
         case OBSTACLE_NONE:
                 break;
         case OBSTACLE_OPEN:
-                ask(c, now, index, now_us);
+                ask(s, now, index, now_us);
                 break;
         case OBSTACLE_STANDS:
                 for (uint32_t i = 0; i < now->count; i++) {
                         const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
-                        if (!obstacles_tell(&c->stuck->members, id, index))
+                        if (!obstacles_tell(&s->members, id, index))
                                 continue;
-                        if (id == c->raft_id)
-                                get_another_database(c, index);
+                        if (id == s->node->raft_id)
+                                get_another_database(s, index);
                         else
-                                say_to(c, id, OBSTACLE_PASSED, index);
+                                say_to(s->node, id, OBSTACLE_PASSED, index);
                 }
                 break;
         case OBSTACLE_LEFT_OUT:
-                leave_out(c, index);
+                leave_out(s, index);
                 break;
         }
 }
 
-/* --- the turn --------------------------------------------------------------- */
+/* --- the step --------------------------------------------------------------- */
 
 /* Tells the leader that the disk lacks room, or that the entry has found some after all. */
-static void tell_room(consensus *c, raft_id leader) {
-        if (applied_here(c) < c->stuck->lacks) {
-                say_to(c, leader, OBSTACLE_LACKS, c->stuck->lacks);
+static void tell_room(struct stuck *s, raft_id leader) {
+        if (applied_here(s->node) < s->lacks) {
+                say_to(s->node, leader, OBSTACLE_LACKS, s->lacks);
                 return;
         }
-        say_to(c, leader, OBSTACLE_PASSED, applied_here(c));
-        c->stuck->lacks = 0;
+        say_to(s->node, leader, OBSTACLE_PASSED, applied_here(s->node));
+        s->lacks = 0;
 }
 
-static bool any(const consensus *c) {
-        const obstacles *o = &c->stuck->members;
-        bool found = c->stuck->own != 0 || c->stuck->lacks != 0;
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX && !found && o->term == raft_term_of(driver_raft(c->driver)); i++)
+static bool any(const struct stuck *s) {
+        const obstacles *o = &s->members;
+        bool found = s->own != 0 || s->lacks != 0;
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX && !found && o->term == node_term(s->node); i++)
                 found = o->members[i].stuck != 0 || o->members[i].lacks > o->members[i].passed;
-        return found && !c->unformed && !c->stopping;
+        return found && node_is_active(s->node);
 }
 
-uint64_t stuck_deadline_us(const consensus *c) { return any(c) ? c->stuck->next_us : UINT64_MAX; }
+static uint64_t next_deadline_us(const void *arg) {
+        const struct stuck *s = arg;
+        return any(s) ? s->next_us : UINT64_MAX;
+}
 
-void stuck_turn(consensus *c) {
-        if (!any(c))
+static void step(void *arg) {
+        struct stuck *s = arg;
+        if (!any(s))
                 return;
         const uint64_t now_us = rq_clock_mono_us();
-        const raft *r = driver_raft(c->driver);
-        const membership *now = driver_membership(c->driver, NULL);
-        if (now == NULL || now_us < c->stuck->next_us)
+        const raft *r = node_raft(s->node);
+        const membership *now = node_members(s->node);
+        if (now == NULL || now_us < s->next_us)
                 return;
-        c->stuck->next_us = now_us + LOOK_US;
+        s->next_us = now_us + LOOK_US;
         if (raft_role_of(r) == RAFT_LEADER)
-                lead(c, now, now_us);
-        else if (c->stuck->own != 0 && raft_leader_of(r) != 0)
-                say_to(c, raft_leader_of(r), own_word(c), c->stuck->own);
-        else if (c->stuck->lacks != 0 && raft_leader_of(r) != 0 && driver_feature_level(c->driver) >= LEAVE_OUT_LEVEL)
-                tell_room(c, raft_leader_of(r));
+                lead(s, now, now_us);
+        else if (s->own != 0 && raft_leader_of(r) != 0)
+                say_to(s->node, raft_leader_of(r), own_word(s), s->own);
+        else if (s->lacks != 0 && raft_leader_of(r) != 0 && driver_feature_level(s->node->driver) >= LEAVE_OUT_LEVEL)
+                tell_room(s, raft_leader_of(r));
 }
+
+rq_err stuck_init(struct stuck *s, node_context *node) {
+        s->node = node;
+        return RQ_OK;
+}
+
+const part stuck_part = { .size = sizeof(struct stuck), .step = step, .deadline_us = next_deadline_us };

@@ -1,5 +1,5 @@
 /* Failures on their way to gateways. Outcomes and reasons are those of RequestFailed in
- * proto/consensus.proto; dispatch.c proves that they agree. */
+ * proto/consensus.proto; context/replies.c proves that they agree. */
 #ifndef RQ_CONSENSUS_CORE_ANSWERS_H
 #define RQ_CONSENSUS_CORE_ANSWERS_H
 

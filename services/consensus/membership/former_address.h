@@ -13,16 +13,17 @@
 #ifndef RQ_CONSENSUS_FORMER_ADDRESS_H
 #define RQ_CONSENSUS_FORMER_ADDRESS_H
 
-#include "node/consensus.h"
+#include "context/part.h"
+#include "membership/old_copies.h"
 #include "peer/peers.h"
 
-struct former_address *former_address_new(void); /* NULL: no memory. free() ends it */
+struct former_address;
+extern const part former_address_part;
+rq_err former_address_init(struct former_address *f, node_context *node, struct old_copies *old_copies);
 
-/* To be called when the log was read, before c->peers knows the members. */
-void former_address_begin(consensus *c);
-void former_address_turn(consensus *c);
-uint64_t former_address_deadline_us(const consensus *c); /* UINT64_MAX: none */
+/* To be called when the log was read, before the peers know the members. */
+void former_address_begin(struct former_address *f);
 
-void former_address_on_twin(void *arg, const peer_hello *twin); /* a callback of c->peers */
+void former_address_on_twin(struct former_address *f, const peer_hello *twin);
 
 #endif

@@ -13,7 +13,7 @@
 #include "io/hardstate.h"
 #include "io/identity.h"
 #include "io/log_recover.h"
-#include "node/config.h"
+#include "context/config.h"
 
 #define FOUNDING_NAME                                                                                                  \
         "founding" /* a file with entry 1, for members that haven't heard of it when the log has dropped it */

@@ -3,7 +3,7 @@
 #ifndef RQ_CONSENSUS_JOIN_CHECK_H
 #define RQ_CONSENSUS_JOIN_CHECK_H
 
-#include "node/config.h"
+#include "context/config.h"
 
 /* Logs a warning for each unusable address. If the node is not a member yet, it connects to the addresses to see
  * whether they serve HTTP, which blocks for name resolution and about two seconds more. An address that doesn't respond

@@ -4,20 +4,24 @@
 #ifndef RQ_CONSENSUS_LATE_NODE_H
 #define RQ_CONSENSUS_LATE_NODE_H
 
-#include "node/consensus.h"
+#include "context/part.h"
+
+struct late_node;
+extern const part late_node_part;
+rq_err late_node_init(struct late_node *l, node_context *node);
 
 /* Whether a request for a vote must be dropped for now: a connected voter has a longer log, and should lead. */
-bool late_node_defers_vote(consensus *c, const raft_message *message);
+bool late_node_defers_vote(struct late_node *l, const raft_message *message);
 
 /* Whether the message must be dropped, because it would overwrite such entries. records: not sealed, not verified. */
-bool late_node_refuses_append(consensus *c, const raft_message *message, rq_bytes records);
+bool late_node_refuses_append(struct late_node *l, const raft_message *message, rq_bytes records);
 
 /* Likewise for a snapshot whose last entry has this term. */
-bool late_node_refuses_snapshot(consensus *c, raft_term term);
+bool late_node_refuses_snapshot(struct late_node *l, raft_term term);
 
 /* To be called when the Raft core has rejected an append that contradicts committed entries. */
-void late_node_on_contradiction(consensus *c, const raft_message *append);
+void late_node_on_contradiction(struct late_node *l, const raft_message *append);
 
-bool late_node_is_ahead(const consensus *c);
+bool late_node_is_ahead(const struct late_node *l);
 
 #endif

@@ -8,34 +8,36 @@
 #ifndef RQ_CONSENSUS_LEFT_BEHIND_H
 #define RQ_CONSENSUS_LEFT_BEHIND_H
 
+#include "context/part.h"
 #include "io/succession_file.h"
 #include "membership/founding.h"
-#include "node/consensus.h"
 
-struct left_behind *left_behind_new(void); /* NULL: no memory. free() ends it */
+struct left_behind;
+extern const part left_behind_part;
+rq_err left_behind_init(struct left_behind *b, node_context *node);
 
-/* Reads the file when the folder is opened and its log was read, and sets c->left_behind. Errors are logged. */
-void left_behind_load(consensus *c);
+/* Reads the file, after the log was read. Returns whether this node was left behind. Errors are logged. */
+bool left_behind_load(struct left_behind *b, bool is_formed);
 
 /* Where a node whose data rqd recover --rejoin has put aside is to join; "": it is none. */
-const char *left_behind_join(const consensus *c);
+const char *left_behind_join(struct left_behind *b);
 
 /* Visits the places of those that were left behind, so that they hear of it. To be called when the members change. */
-void left_behind_seek(consensus *c);
+void left_behind_seek(struct left_behind *b);
 
 /* False for a moment at the start, while the other members may still say that this node was left behind. */
-bool left_behind_may_vote(consensus *c);
+bool left_behind_may_vote(struct left_behind *b);
 
 enum { LEFT_BEHIND_TEXT_BYTES = 400 };
 /* Why this node serves nobody, and what to do; "": it was not left behind. Borrowed. */
-const char *left_behind_text(const consensus *c);
+const char *left_behind_text(const struct left_behind *b);
 
 /* Whether this node's cluster took the place of that one. */
-bool left_behind_names(const consensus *c, const rq_uuid *cluster_id);
+bool left_behind_names(const struct left_behind *b, const rq_uuid *cluster_id);
 
-/* Callbacks of c->peers: see peers.h. */
-bool left_behind_tells(void *arg, const peer_hello *to, rq_buf *ret_content);
-rq_err left_behind_on_told(void *arg, const peer_hello *from, bool by_address, rq_bytes content);
+/* See peers_changes in peers.h. */
+bool left_behind_tells(const struct left_behind *b, const peer_hello *to, rq_buf *ret_content);
+rq_err left_behind_on_told(struct left_behind *b, const peer_hello *from, bool by_address, rq_bytes content);
 
 /* What a recovery writes, before the cluster has its new id: all that the recovered folder knows of. f: as it was
  * opened before. */

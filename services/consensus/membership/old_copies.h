@@ -1,58 +1,60 @@
 /* Tells a member from an old copy of its data folder, which has forgotten some of what the member promised and must not
  * vote (decision 0015). This node writes down each start of its own and what it saw of the other members' starts; the
- * rules of comparing them are in node/starts.h. */
+ * rules of comparing them are in membership/starts.h. */
 #ifndef RQ_CONSENSUS_OLD_COPIES_H
 #define RQ_CONSENSUS_OLD_COPIES_H
 
+#include "context/part.h"
 #include "io/starts_file.h"
 #include "membership/founding.h"
-#include "node/consensus.h"
+#include "membership/twins.h"
 #include "peer/peers.h"
 
-typedef struct old_copies old_copies;
-old_copies *old_copies_new(void); /* NULL: no memory. free() ends it */
+struct old_copies;
+extern const part old_copies_part;
+rq_err old_copies_init(struct old_copies *o, node_context *node, struct twins *twins);
 
 /* --- this node's folder ----------------------------------------------------- */
 
 /* To be called once in each run, before the folder's log is read. Errors are logged. */
-rq_err old_copies_load(consensus *c);
+rq_err old_copies_load(struct old_copies *o);
 /* Whether the folder is to be set aside: a member has said that it is an old copy, and there was a
  * leader then. */
-bool old_copies_sets_aside(const consensus *c);
-const char *old_copies_join(const consensus *c); /* where this node then asks to be taken in; "": not known */
+bool old_copies_sets_aside(const struct old_copies *o);
+const char *old_copies_join(const struct old_copies *o); /* where this node then asks to be taken in; "": not known */
 /* Counts this start. That is durable before another node hears of it: otherwise the next start
  * would be taken for that of an old copy. */
-void old_copies_count_start(consensus *c, const founding *f);
+void old_copies_count_start(struct old_copies *o, const founding *f);
 
 /* What other members have promised to this node. It is read when the cluster is known, and written
  * at an orderly stop. Without it an older copy of a member's folder is noticed by its starts alone. */
-void old_copies_recall_promises(consensus *c);
-void old_copies_keep_promises(const consensus *c);
+void old_copies_recall_promises(struct old_copies *o);
+void old_copies_keep_promises(struct old_copies *o);
 
-const peer_start *old_copies_own_start(const consensus *c); /* number 0: it couldn't be written */
-bool old_copies_is_one(const consensus *c); /* this node's folder is an old copy, as a member has said */
+const peer_start *old_copies_own_start(const struct old_copies *o); /* number 0: it couldn't be written */
+bool old_copies_is_one(const struct old_copies *o); /* this node's folder is an old copy, as a member has said */
 /* This folder is a copy, and its node goes on elsewhere: this one takes no part in that one's
  * cluster, and calls nobody. */
-bool old_copies_is_elsewhere(const consensus *c);
+bool old_copies_is_elsewhere(const struct old_copies *o);
 /* This node is in a cluster that works, with other voters: so it isn't a copy that somebody has
  * started beside one. */
-bool old_copies_are_led(const consensus *c);
+bool old_copies_are_led(const node_context *node);
 /* Notes that the node goes on elsewhere, and starts this one anew, unless it is led. node: its
  * start, as far as it is known; where: who says so, for the log. */
-void old_copies_on_elsewhere(consensus *c, const start_mark *node, const char *where);
-void old_copies_say_elsewhere(const consensus *c, const char *where); /* "": nobody says it now, it is known */
-bool old_copies_may_vote(const consensus *c); /* false for an old copy, and if the hard state forbids it */
+void old_copies_on_elsewhere(struct old_copies *o, const start_mark *node, const char *where);
+void old_copies_say_elsewhere(const node_context *node, const char *where); /* "": nobody says it now, it is known */
+bool old_copies_may_vote(const struct old_copies *o); /* false for an old copy, and if the hard state forbids it */
 
 /* --- the other members ------------------------------------------------------ */
 
 /* The members have changed: a node that spoke before it was known as a member counts now. */
-void old_copies_note_members(consensus *c);
-void old_copies_take_promise(consensus *c, const raft_message *message);
-uint32_t old_copies_level_of(const consensus *c,
+void old_copies_note_members(struct old_copies *o);
+void old_copies_take_promise(struct old_copies *o, const raft_message *message);
+uint32_t old_copies_level_of(const struct old_copies *o,
                              const rq_uuid *disk_uuid); /* the feature level that the node said last; 0: none */
 
-/* Callbacks of c->peers: a node says HELLO; a node says that this one is an old copy. */
-peers_start old_copies_on_start(void *arg, const peer_hello *from, peer_old_copy *ret_told);
-void old_copies_on_told(void *arg, const peer_hello *from, const peer_old_copy *told);
+/* A node says HELLO; a node says that this one is an old copy. */
+peers_start old_copies_on_start(struct old_copies *o, const peer_hello *from, peer_old_copy *ret_told);
+void old_copies_on_told(struct old_copies *o, const peer_hello *from, const peer_old_copy *told);
 
 #endif

@@ -10,7 +10,7 @@
 #define RQ_CONSENSUS_RESTORED_H
 
 #include "io/identity.h"
-#include "node/config.h"
+#include "context/config.h"
 
 #define RESTORED_NAME "restored"
 

@@ -4,22 +4,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "compare/divergence.h"
-#include "compare/stuck.h"
+#include "cluster/log_release.h"
 #include "core/catch_up.h"
 #include "core/member_change.h"
 #include "log/log_fields.h"
-#include "membership/admission.h"
-#include "membership/feature_level.h"
-#include "node/log_release.h"
 #include "peer/peer_seal.h"
 
 enum { LOOK_INTERVAL_US = 20000, ROUNDS_WARN = 10, RECENT_US = 1000 * 1000 };
 
 /* What a leader remembers between two looks at the membership. */
 struct steering {
+        node_context *node;
+        const struct divergence *divergence;
+        struct join_auth *join_auth;
+        const struct roster *roster;
+        const struct stuck *stuck;
+
         raft_term term;
         uint64_t next_us;
         uint32_t silent_count;      /* members that don't answer, and since when by this leader's own watch */
@@ -36,70 +39,56 @@ struct steering {
         struct { raft_index index; uint64_t at_us; } awaited; /* the commit index that a removal waits for */
 };
 
-rq_err steering_new(steering **ret_steering) {
-        steering *s = calloc(1, sizeof *s);
-        if (s == NULL)
-                return RQ_ENOMEM;
-        s->limit = (rq_log_limit) { .interval_ms = 10000, .burst = 1 };
-        *ret_steering = s;
-        return RQ_OK;
-}
-
-steering *steering_free(steering *s) {
-        free(s);
-        return NULL;
-}
-
-steering_joins steering_joins_of(const consensus *c) { return c->steering->joins; }
+steering_joins steering_joins_of(const struct steering *s) { return s->joins; }
 
 /* --- what is known ---------------------------------------------------------- */
 
-raft_index steering_configuration_index(const consensus *c) {
+raft_index steering_configuration_index(const node_context *node) {
         raft_index index = 0;
-        (void) driver_membership(c->driver, &index);
-        return index > driver_members_known(c->driver) ? index : driver_members_known(c->driver);
+        (void) driver_membership(node->driver, &index);
+        return index > driver_members_known(node->driver) ? index : driver_members_known(node->driver);
 }
 
-static bool is_leader(const consensus *c) {
-        const raft *r = driver_raft(c->driver);
-        return c->forming == NULL && !c->unformed && raft_role_of(r) == RAFT_LEADER && !raft_transfer_is_under_way(r) &&
-               !c->o.config.witness;
+static bool is_leader(const node_context *node) {
+        const raft *r = node_raft(node);
+        return !node_is_unformed(node) && raft_role_of(r) == RAFT_LEADER && !raft_transfer_is_under_way(r) &&
+               !node->o.config.witness;
 }
 
 /* The membership, if it is committed and no change of it is under way. Only then may another change
  * be proposed. NULL: not now. */
-static const membership *settled(const consensus *c) {
-        const raft *r = driver_raft(c->driver);
+static const membership *settled(const node_context *node) {
+        const raft *r = node_raft(node);
         raft_index index;
-        const membership *now = driver_membership(c->driver, &index);
+        const membership *now = driver_membership(node->driver, &index);
         return now != NULL && !now->joint && index <= raft_commit_of(r) && raft_commit_is_current(r) ? now : NULL;
 }
 
-static bool is_alive(const consensus *c, const member *m, uint64_t now_us) {
+static bool is_alive(const node_context *node, const member *m, uint64_t now_us) {
         const raft_id id = membership_raft_id(&m->disk_uuid);
         raft_progress_view progress;
         peers_view view;
-        if (id == c->raft_id)
+        if (id == node->raft_id)
                 return true;
-        return peers_view_of(c->peers, id, &view) && view.up &&
-               raft_progress_of(driver_raft(c->driver), id, &progress) && progress.contact_us != 0 &&
-               now_us - progress.contact_us < c->o.config.election_us;
+        return peers_view_of(node->peers, id, &view) && view.up &&
+               raft_progress_of(node_raft(node), id, &progress) && progress.contact_us != 0 &&
+               now_us - progress.contact_us < node->o.config.election_us;
 }
 
-static void look_around(const consensus *c, const membership *now, bool alive[static MEMBERSHIP_COUNT_MAX]) {
+static void look_around(const node_context *node, const membership *now, bool alive[static MEMBERSHIP_COUNT_MAX]) {
         const uint64_t now_us = rq_clock_mono_us();
         for (uint32_t i = 0; i < now->count; i++)
-                alive[i] = is_alive(c, &now->members[i], now_us);
+                alive[i] = is_alive(node, &now->members[i], now_us);
 }
 
-bool steering_is_complete(const consensus *c) {
-        const membership *now = driver_membership(c->driver, NULL);
+bool steering_is_complete(const node_context *node) {
+        const membership *now = node_members(node);
         peers_view view;
-        if (now == NULL || c->removed)
+        if (now == NULL || node_is_removed(node))
                 return false;
         for (uint32_t i = 0; i < now->count; i++) {
                 const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
-                if (id != c->raft_id && !(peers_view_of(c->peers, id, &view) && view.up))
+                if (id != node->raft_id && !(peers_view_of(node->peers, id, &view) && view.up))
                         return false;
         }
         return true;
@@ -107,21 +96,22 @@ bool steering_is_complete(const consensus *c) {
 
 /* Whether this node has heard from a leader lately. It needs no other node then: what it doesn't
  * know of the members yet, its leader tells it. */
-static bool has_a_leader(const consensus *c) {
-        const raft *r = driver_raft(c->driver);
+static bool has_a_leader(const node_context *node) {
+        const raft *r = node_raft(node);
         const uint64_t contact_us = raft_contact_us(r);
-        return raft_leader_of(r) != 0 && contact_us != 0 && rq_clock_mono_us() - contact_us < c->o.config.election_us;
+        return raft_leader_of(r) != 0 && contact_us != 0 &&
+               rq_clock_mono_us() - contact_us < node->o.config.election_us;
 }
 
-peers_stranger steering_stranger(const consensus *c, const peer_hello *from) {
-        const raft *r = driver_raft(c->driver);
+peers_stranger steering_stranger(const node_context *node, const peer_hello *from) {
+        const raft *r = node_raft(node);
         raft_index index = 0;
-        if (c->unformed || c->removed || driver_membership(c->driver, &index) == NULL)
+        if (!node_is_member(node) || driver_membership(node->driver, &index) == NULL)
                 return PEERS_STRANGER_REFUSE;
         if (from->configuration == UINT64_MAX)
                 return PEERS_STRANGER_REFUSE; /* no entry can be there */
-        if (from->configuration > steering_configuration_index(c))
-                return has_a_leader(c) ? PEERS_STRANGER_REFUSE : PEERS_STRANGER_ADMIT;
+        if (from->configuration > steering_configuration_index(node))
+                return has_a_leader(node) ? PEERS_STRANGER_REFUSE : PEERS_STRANGER_ADMIT;
         /* What isn't committed may still be taken back. The node asks again. */
         return raft_commit_is_known(r) && index <= raft_commit_of(r) ? PEERS_STRANGER_REMOVED : PEERS_STRANGER_REFUSE;
 }
@@ -135,7 +125,7 @@ static void reply_with(peer_join_reply *reply, rq_buf *payload, peer_join_result
 
 /* Whether this run of a node hasn't been counted yet. A node that was just taken in asks once more,
  * as every member does at its start, and so does one whose connection is made anew. */
-static bool is_new_run(steering *s, const peer_hello *from) {
+static bool is_new_run(struct steering *s, const peer_hello *from) {
         const raft_id id = membership_raft_id(&from->disk_uuid);
         size_t place = 0;
         while (place < MEMBERSHIP_COUNT_MAX && s->runs[place].id != id)
@@ -149,7 +139,7 @@ static bool is_new_run(steering *s, const peer_hello *from) {
         return true;
 }
 
-static void accept_member(consensus *c, const peer_hello *from, const membership *now, peer_join_reply *reply,
+static void accept_member(struct steering *s, const peer_hello *from, const membership *now, peer_join_reply *reply,
                           rq_buf *payload) {
         const bool witness = membership_is_witness(now, membership_raft_id(&from->disk_uuid));
         if ((witness ? peer_seal_membership(now, payload) : membership_encode(now, payload)) < 0) {
@@ -157,31 +147,33 @@ static void accept_member(consensus *c, const peer_hello *from, const membership
                 return;
         }
         *reply = (peer_join_reply) {
-                .result = PEER_JOIN_ACCEPTED, .database_id = c->identity.database_id, .cluster_id = c->cluster_id,
-                .configuration = steering_configuration_index(c),
+                .result = PEER_JOIN_ACCEPTED,
+                .database_id = s->node->identity.database_id,
+                .cluster_id = s->node->cluster_id,
+                .configuration = steering_configuration_index(s->node),
         };
-        if (is_new_run(c->steering, from)) {
-                c->steering->joins.asked++;
-                c->steering->joins.taken_in++;
+        if (is_new_run(s, from)) {
+                s->joins.asked++;
+                s->joins.taken_in++;
         }
 }
 
-void steering_visit(consensus *c, const peer_hello *from) {
+void steering_visit(struct steering *s, const peer_hello *from) {
         const raft_id id = membership_raft_id(&from->disk_uuid);
-        const member *m = members_find(c, id);
-        if (!is_leader(c) || m == NULL || !is_new_run(c->steering, from))
+        const member *m = node_find_member(s->node, id);
+        if (!is_leader(s->node) || m == NULL || !is_new_run(s, from))
                 return;
-        c->steering->joins.asked++;
+        s->joins.asked++;
         if (strcmp(m->raft_addr, from->raft_addr) == 0)
-                c->steering->joins.at_home++;
+                s->joins.at_home++;
         else
-                c->steering->joins.moved++;
+                s->joins.moved++;
 }
 
 /* Checks what doesn't depend on who the members are. False: the node was answered. */
-static bool check_newcomer(const consensus *c, const peer_hello *from, peer_join_reply *reply, rq_buf *payload) {
+static bool check_newcomer(const node_context *node, const peer_hello *from, peer_join_reply *reply, rq_buf *payload) {
         char text[PEER_TEXT_MAX], uuid[RQ_UUID_TEXT_BYTES];
-        if (!rq_uuid_is_zero(&from->cluster_id) && !rq_uuid_equal(&from->cluster_id, &c->cluster_id)) {
+        if (!rq_uuid_is_zero(&from->cluster_id) && !rq_uuid_equal(&from->cluster_id, &node->cluster_id)) {
                 (void) snprintf(text, sizeof text, "its data directory belongs to cluster %s: only one with an empty "
                                                    "directory can join another",
                                 rq_uuid_text(&from->cluster_id, uuid));
@@ -193,7 +185,7 @@ static bool check_newcomer(const consensus *c, const peer_hello *from, peer_join
                            "it doesn't say where it can be reached (-raft-adv-addr)");
                 return false;
         }
-        const uint32_t level = from->witness ? WITNESS_LEVEL : driver_feature_level(c->driver);
+        const uint32_t level = from->witness ? WITNESS_LEVEL : driver_feature_level(node->driver);
         if (from->feature_level < level) { /* there may be entries in the log that it doesn't know */
                 reply_with(reply, payload, PEER_JOIN_REFUSED, "its version is too old for this cluster");
                 return false;
@@ -202,8 +194,8 @@ static bool check_newcomer(const consensus *c, const peer_hello *from, peer_join
 }
 
 /* Checks that all members know what a witness is. False: the node was answered. */
-static bool check_witness(const consensus *c, const membership *now, peer_join_reply *reply, rq_buf *payload) {
-        const member *old = feature_level_lacks_witness(c, now);
+static bool check_witness(const struct steering *s, const membership *now, peer_join_reply *reply, rq_buf *payload) {
+        const member *old = roster_lacks_witness(s->roster, now);
         char text[PEER_TEXT_MAX];
         if (old == NULL)
                 return true;
@@ -213,27 +205,29 @@ static bool check_witness(const consensus *c, const membership *now, peer_join_r
         return false;
 }
 
-static void take_in(consensus *c, const peer_hello *from, const membership *now, bool stays, peer_join_reply *reply,
-                    rq_buf *payload) {
+static void take_in(struct steering *s, const peer_hello *from, const membership *now, bool stays,
+                    peer_join_reply *reply, rq_buf *payload) {
         RQ_CLEANUP(rq_freep) member_change *change = calloc(1, sizeof *change);
         bool alive[MEMBERSHIP_COUNT_MAX];
         member who = { .disk_uuid = from->disk_uuid, .stays = stays && !from->witness, .witness = from->witness };
+        rq_assert(is_leader(s->node) && now == settled(s->node));
         memcpy(who.node_id, from->node_id, sizeof who.node_id);
         memcpy(who.raft_addr, from->raft_addr, sizeof who.raft_addr);
         reply->result = PEER_JOIN_WAIT;
         if (change == NULL)
                 return;
-        look_around(c, now, alive);
+        look_around(s->node, now, alive);
         member_change_join(now, alive, &who, change);
         if (change->verdict == MEMBER_CHANGE_NONE) {
-                accept_member(c, from, now, reply, payload);
+                accept_member(s, from, now, reply, payload);
                 return;
         }
-        if (who.witness && !check_witness(c, now, reply, payload))
+        if (who.witness && !check_witness(s, now, reply, payload))
                 return;
         if (who.witness)
                 peer_seal_make_key(&change->wanted);
-        rq_err r = change->verdict == MEMBER_CHANGE_REFUSED ? RQ_EACCES : driver_configure(c->driver, &change->wanted);
+        rq_err r = change->verdict == MEMBER_CHANGE_REFUSED ? RQ_EACCES
+                                                            : driver_configure(s->node->driver, &change->wanted);
         if (r == RQ_ETOOBIG || r == RQ_EINVAL)
                 reply_with(reply, payload, PEER_JOIN_REFUSED,
                            "the names and addresses of so many members don't fit a log entry");
@@ -245,77 +239,72 @@ static void take_in(consensus *c, const peer_hello *from, const membership *now,
                 rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Node \"%s\" at %s joins as a %s", who.node_id,
                              who.raft_addr,
                              who.witness ? "witness" : stays ? "read replica" : "learner, to become a voter");
-        consensus_wake(c);
+        node_wake(s->node);
 }
 
 /* Checks the user that a node shows. False: the node was answered. This is done for each question,
  * so that no change of the users has to be followed. */
-static bool check_user(consensus *c, const peer_hello *from, const peers_join *join, peer_join_reply *reply,
+static bool check_user(struct steering *s, const peer_hello *from, const peers_join *join, peer_join_reply *reply,
                        rq_buf *payload) {
         const char *why;
-        switch (admission_ask(c, from, join, &why)) {
-        case ADMISSION_GRANTED: return true;
-        case ADMISSION_LATER: reply_with(reply, payload, PEER_JOIN_WAIT, why); return false;
-        case ADMISSION_DENIED: break;
+        switch (join_auth_ask(s->join_auth, from, join, &why)) {
+        case JOIN_AUTH_GRANTED: return true;
+        case JOIN_AUTH_LATER: reply_with(reply, payload, PEER_JOIN_WAIT, why); return false;
+        case JOIN_AUTH_DENIED: break;
         }
         reply_with(reply, payload, PEER_JOIN_REFUSED, why);
         return false;
 }
 
-/* Answers a node that forms a cluster with this one. It isn't taken in, but may now be counted
- * among the founders. */
-static void meet_founder(consensus *c, const peer_hello *from, const peers_join *join, peer_join_reply *reply,
-                         rq_buf *payload) {
-        if (!check_user(c, from, join, reply, payload))
+void steering_meet_founder(struct steering *s, const peer_hello *from, const peers_join *join, peer_join_reply *reply,
+                           rq_buf *payload) {
+        rq_assert(node_is_unformed(s->node));
+        *reply = (peer_join_reply) {0};
+        if (!check_user(s, from, join, reply, payload))
                 return;
-        peers_vouch(c->peers, from);
+        peers_vouch(s->node->peers, from);
         reply_with(reply, payload, PEER_JOIN_WAIT, "a cluster is being formed");
 }
 
-void steering_join(consensus *c, const peer_hello *from, const peers_join *join, peer_join_reply *ret_reply,
+void steering_join(struct steering *s, const peer_hello *from, const peers_join *join, peer_join_reply *ret_reply,
                    rq_buf *ret_payload) {
         *ret_reply = (peer_join_reply) { .result = PEER_JOIN_NOT_LEADER };
-        if (c->forming != NULL && c->o.config.joins_as_user && !c->stopping) {
-                meet_founder(c, from, join, ret_reply, ret_payload);
+        if (!node_is_active(s->node))
                 return;
-        }
-        if (c->unformed || c->stopping)
+        if (!check_newcomer(s->node, from, ret_reply, ret_payload))
                 return;
-        if (!check_newcomer(c, from, ret_reply, ret_payload))
-                return;
-        if (!is_leader(c)) {
-                const raft_id leader = raft_leader_of(driver_raft(c->driver));
+        if (!is_leader(s->node)) {
+                const raft_id leader = node_leader(s->node);
                 peers_view view;
-                if (leader != 0 && leader != c->raft_id && peers_view_of(c->peers, leader, &view))
+                if (leader != 0 && leader != s->node->raft_id && peers_view_of(s->node->peers, leader, &view))
                         reply_with(ret_reply, ret_payload, PEER_JOIN_NOT_LEADER,
                                    view.said_addr[0] != '\0' ? view.said_addr : view.raft_addr);
                 return;
         }
-        if (!check_user(c, from, join, ret_reply, ret_payload))
+        if (!check_user(s, from, join, ret_reply, ret_payload))
                 return;
-        const membership *now = settled(c);
+        const membership *now = settled(s->node);
         if (now == NULL)
                 reply_with(ret_reply, ret_payload, PEER_JOIN_WAIT, "another change of the members is under way");
         else
-                take_in(c, from, now, join->stays, ret_reply, ret_payload);
+                take_in(s, from, now, join->stays, ret_reply, ret_payload);
 }
 
 /* --- leaving ---------------------------------------------------------------- */
 
 /* Whether this leader's store waits for another node's database. Such a leader hands over to a node
  * that has one. A node that is removed meanwhile may be the only one with it. */
-static bool needs_others(const consensus *c) {
-        return stuck_is_here(c) || driver_stream(c->driver)->state == STREAM_MISFIT;
+static bool needs_others(const struct steering *s) {
+        return stuck_is_here(s->stuck) || driver_stream(s->node->driver)->state == STREAM_MISFIT;
 }
 
 /* Whether this leader's store has applied what was committed a moment ago. Until then a member may be the only one that
  * is able to apply an entry, and may have acknowledged it. Under load the store never reaches the current index. */
-static bool has_caught_up(consensus *c) {
-        const stream *store = driver_stream(c->driver);
-        steering *s = c->steering;
+static bool has_caught_up(struct steering *s) {
+        const stream *store = driver_stream(s->node->driver);
         const uint64_t now_us = rq_clock_mono_us();
         if (store->applied >= s->awaited.index && now_us - s->awaited.at_us > RECENT_US) {
-                s->awaited.index = raft_commit_of(driver_raft(c->driver));
+                s->awaited.index = raft_commit_of(node_raft(s->node));
                 s->awaited.at_us = now_us;
         }
         return store->applied >= s->awaited.index;
@@ -330,86 +319,87 @@ static bool names_living(const membership *now, const bool *alive, const char *n
 
 /* Whether a member may be removed now. A member that is away may have applied the entry that all
  * others are stuck at: the operator may give that one up. */
-static bool may_remove(const consensus *c, const membership *now, const char *node_id) {
+static bool may_remove(const struct steering *s, const membership *now, const char *node_id) {
         for (uint32_t i = 0; i < now->count; i++)
                 if (strcmp(now->members[i].node_id, node_id) == 0 &&
-                    stuck_waits_for(c, membership_raft_id(&now->members[i].disk_uuid)))
+                    stuck_waits_for(s->stuck, membership_raft_id(&now->members[i].disk_uuid)))
                         return true;
-        return !needs_others(c);
+        return !needs_others(s);
 }
 
-static bool has_stored(const consensus *c, const member *m, raft_index index) {
-        const raft *r = driver_raft(c->driver);
+static bool has_stored(const node_context *node, const member *m, raft_index index) {
+        const raft *r = node_raft(node);
         const raft_id id = membership_raft_id(&m->disk_uuid);
         raft_progress_view progress;
-        if (id == c->raft_id)
+        if (id == node->raft_id)
                 return raft_durable_of(r) >= index;
         return raft_progress_of(r, id, &progress) && progress.match >= index;
 }
 
 /* Whether a change still waits for its trial (core/quorum_trial.h). If not, its verdict holds. A single remaining
  * voter needs no trial: it leads when the change is made. */
-static bool awaits_trial(consensus *c, quorum_request request, const membership *now, const bool *alive,
+static bool awaits_trial(struct steering *s, quorum_request request, const membership *now, const bool *alive,
                          const char *node_id, member_change *change) {
         if (change->verdict != MEMBER_CHANGE_WANTED)
                 return false;
         const uint32_t voters = membership_voter_count(&change->wanted);
+        rq_assert(!now->joint);
         if (voters == 1 || voters == membership_voter_count(now))
                 return false;
-        const raft *r = driver_raft(c->driver);
+        const raft *r = node_raft(s->node);
         const raft_index last = raft_trail_of(r)->last;
         const uint64_t now_us = rq_clock_mono_us();
-        const quorum_trial *trial = quorum_trial_of(&c->steering->trials, request, raft_term_of(r), last, now_us);
+        const quorum_trial *trial = quorum_trial_of(&s->trials, request, raft_term_of(r), last, now_us);
         bool stored[MEMBERSHIP_COUNT_MAX];
         if (trial == NULL)
                 return true;
         if (last < trial->index) {
-                driver_append_barrier(c->driver);
-                consensus_wake(c);
+                driver_append_barrier(s->node->driver);
+                node_wake(s->node);
                 return true;
         }
         for (uint32_t i = 0; i < now->count; i++)
-                stored[i] = alive[i] && has_stored(c, &now->members[i], trial->index);
+                stored[i] = alive[i] && has_stored(s->node, &now->members[i], trial->index);
         member_change_require_stored(now, stored, node_id, change);
         return change->verdict == MEMBER_CHANGE_REFUSED && now_us - trial->begun_us < QUORUM_TRIAL_US;
 }
 
-static void log_retirement(const consensus *c, const char *node_id, bool stays) {
+static void log_retirement(const struct steering *s, const char *node_id, bool stays) {
         if (stays)
                 rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Node \"%s\" becomes a read replica", node_id);
         else
                 rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Node \"%s\" is being removed from the cluster%s",
                              node_id,
-                             stuck_is_here(c)
+                             stuck_is_here(s->stuck)
                                      ? ", and with it a write that it alone may have applied: the others leave it out"
                                      : "");
 }
 
 /* Removes a member, or with `stays` only its vote. Either way it can no longer lead, and so give its database to
  * the others. */
-static peer_remove_result retire(consensus *c, quorum_request request, const char *node_id, bool stays, char *text,
-                                 size_t text_size) {
+static peer_remove_result retire(struct steering *s, quorum_request request, const char *node_id, bool stays,
+                                 char *text, size_t text_size) {
         RQ_CLEANUP(rq_freep) member_change *change = calloc(1, sizeof *change);
         bool alive[MEMBERSHIP_COUNT_MAX];
         text[0] = '\0';
-        if (!is_leader(c))
-                return raft_role_of(driver_raft(c->driver)) == RAFT_LEADER ? PEER_REMOVE_WAIT : PEER_REMOVE_NOT_LEADER;
-        const membership *now = settled(c);
-        if (now == NULL || change == NULL || (stays ? needs_others(c) : !may_remove(c, now, node_id)))
+        if (!is_leader(s->node))
+                return node_leads(s->node) ? PEER_REMOVE_WAIT : PEER_REMOVE_NOT_LEADER;
+        const membership *now = settled(s->node);
+        if (now == NULL || change == NULL || (stays ? needs_others(s) : !may_remove(s, now, node_id)))
                 return PEER_REMOVE_WAIT;
-        if (stays && driver_feature_level(c->driver) < DEMOTE_LEVEL) {
+        if (stays && driver_feature_level(s->node->driver) < DEMOTE_LEVEL) {
                 (void) snprintf(text, text_size, "every member must run rq 0.5 or later: upgrade and start them first");
                 return PEER_REMOVE_REFUSED;
         }
-        look_around(c, now, alive);
+        look_around(s->node, now, alive);
         (stays ? member_change_demote : member_change_remove)(now, alive, node_id, change);
         if (change->verdict == MEMBER_CHANGE_NONE)
                 return PEER_REMOVE_DONE;
-        const bool is_self = strcmp(node_id, c->identity.node_id) == 0;
+        const bool is_self = strcmp(node_id, s->node->identity.node_id) == 0;
         if (change->verdict == MEMBER_CHANGE_WANTED && !is_self && names_living(now, alive, node_id) &&
-            !has_caught_up(c))
+            !has_caught_up(s))
                 return PEER_REMOVE_WAIT;
-        if (awaits_trial(c, request, now, alive, node_id, change))
+        if (awaits_trial(s, request, now, alive, node_id, change))
                 return PEER_REMOVE_WAIT;
         if (change->verdict == MEMBER_CHANGE_REFUSED) {
                 (void) snprintf(text, text_size, "%s", change->text);
@@ -417,24 +407,24 @@ static peer_remove_result retire(consensus *c, quorum_request request, const cha
         }
         if (is_self) {
                 /* Another node is to lead first. It makes the change, and writes hardly stop. */
-                if (driver_transfer(c->driver, 0) >= 0)
-                        consensus_wake(c);
+                if (driver_transfer(s->node->driver, 0) >= 0)
+                        node_wake(s->node);
                 return PEER_REMOVE_WAIT;
         }
-        if (driver_configure(c->driver, &change->wanted) >= 0)
-                log_retirement(c, node_id, stays);
-        consensus_wake(c);
+        if (driver_configure(s->node->driver, &change->wanted) >= 0)
+                log_retirement(s, node_id, stays);
+        node_wake(s->node);
         return PEER_REMOVE_WAIT;
 }
 
-peer_remove_result steering_remove(consensus *c, quorum_request request, const char *node_id, char *text,
+peer_remove_result steering_remove(struct steering *s, quorum_request request, const char *node_id, char *text,
                                    size_t text_size) {
-        return retire(c, request, node_id, false, text, text_size);
+        return retire(s, request, node_id, false, text, text_size);
 }
 
-peer_remove_result steering_demote(consensus *c, quorum_request request, const char *node_id, char *text,
+peer_remove_result steering_demote(struct steering *s, quorum_request request, const char *node_id, char *text,
                                    size_t text_size) {
-        return retire(c, request, node_id, true, text, text_size);
+        return retire(s, request, node_id, true, text, text_size);
 }
 
 /* --- read replicas that become voters ----------------------------------------- */
@@ -446,16 +436,16 @@ static bool is_voter(const membership *now, const char *node_id) {
         return false;
 }
 
-peer_remove_result steering_promote(consensus *c, const char *node_id, char *text, size_t text_size) {
+peer_remove_result steering_promote(node_context *node, const char *node_id, char *text, size_t text_size) {
         RQ_CLEANUP(rq_freep) member_change *change = calloc(1, sizeof *change);
         bool alive[MEMBERSHIP_COUNT_MAX];
         text[0] = '\0';
-        if (!is_leader(c))
-                return raft_role_of(driver_raft(c->driver)) == RAFT_LEADER ? PEER_REMOVE_WAIT : PEER_REMOVE_NOT_LEADER;
-        const membership *now = settled(c);
+        if (!is_leader(node))
+                return node_leads(node) ? PEER_REMOVE_WAIT : PEER_REMOVE_NOT_LEADER;
+        const membership *now = settled(node);
         if (now == NULL || change == NULL)
                 return PEER_REMOVE_WAIT;
-        look_around(c, now, alive);
+        look_around(node, now, alive);
         member_change_enlist(now, alive, node_id, change);
         if (change->verdict == MEMBER_CHANGE_REFUSED) {
                 (void) snprintf(text, text_size, "%s", change->text);
@@ -463,59 +453,61 @@ peer_remove_result steering_promote(consensus *c, const char *node_id, char *tex
         }
         if (change->verdict == MEMBER_CHANGE_NONE)
                 return is_voter(now, node_id) ? PEER_REMOVE_DONE : PEER_REMOVE_WAIT;
-        if (driver_configure(c->driver, &change->wanted) >= 0)
+        if (driver_configure(node->driver, &change->wanted) >= 0)
                 rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Read replica \"%s\" is to become a voter", node_id);
-        consensus_wake(c);
+        node_wake(node);
         return PEER_REMOVE_WAIT;
 }
 
 /* --- by itself -------------------------------------------------------------- */
 
-static bool propose(consensus *c, const membership *wanted) {
-        rq_err r = driver_configure(c->driver, wanted);
-        consensus_wake(c);
+static bool propose(node_context *node, const membership *wanted) {
+        rq_assert(membership_voter_count(wanted) > 0);
+        rq_err r = driver_configure(node->driver, wanted);
+        node_wake(node);
         return r >= 0;
 }
 
 /* Puts the members into the log after a recovery: so far they stand in a file of this node only. */
-static bool settle_recovery(consensus *c, const membership *now) {
+static bool settle_recovery(node_context *node, const membership *now) {
         raft_index index;
-        (void) driver_membership(c->driver, &index);
-        if (driver_members_known(c->driver) == 0 || index > driver_members_known(c->driver))
+        (void) driver_membership(node->driver, &index);
+        if (driver_members_known(node->driver) == 0 || index > driver_members_known(node->driver))
                 return false;
-        if (propose(c, now))
+        if (propose(node, now))
                 rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED,
                              "The members after the recovery become part of the log");
         return true;
 }
 
-static bool follow_addresses(consensus *c, const membership *now, member_change *change) {
+static bool follow_addresses(node_context *node, const membership *now, member_change *change) {
         for (uint32_t i = 0; i < now->count; i++) {
                 const member *m = &now->members[i];
                 const raft_id id = membership_raft_id(&m->disk_uuid);
                 peers_view view = {0};
-                if (id != c->raft_id && !(peers_view_of(c->peers, id, &view) && view.up))
+                if (id != node->raft_id && !(peers_view_of(node->peers, id, &view) && view.up))
                         continue;
-                member_change_move(now, id, id == c->raft_id ? c->o.config.raft_addr : view.said_addr, change);
+                member_change_move(now, id, id == node->raft_id ? node->o.config.raft_addr : view.said_addr, change);
                 if (change->verdict != MEMBER_CHANGE_WANTED)
                         continue;
-                if (propose(c, &change->wanted))
+                if (propose(node, &change->wanted))
                         rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Node \"%s\" has moved from %s to %s",
                                      m->node_id, m->raft_addr,
-                                     id == c->raft_id ? c->o.config.raft_addr : view.said_addr);
+                                     id == node->raft_id ? node->o.config.raft_addr : view.said_addr);
                 return true;
         }
         return false;
 }
 
 /* A full voter gets the witness's key with the members. Without it, it could open nothing that the witness keeps. */
-static bool full_voters_have_members(const consensus *c) {
+static bool full_voters_have_members(const node_context *node) {
         raft_index index;
-        return driver_membership(c->driver, &index) != NULL && log_release_of_full_voters(c) >= index;
+        return driver_membership(node->driver, &index) != NULL && log_release_of_full_voters(node) >= index;
 }
 
-static bool promote(consensus *c, const membership *now, const bool *alive, uint64_t now_us, member_change *change) {
-        const raft *r = driver_raft(c->driver);
+static bool promote(struct steering *s, const membership *now, const bool *alive, uint64_t now_us,
+                    member_change *change) {
+        const raft *r = node_raft(s->node);
         const raft_index last = raft_trail_of(r)->last;
         for (uint32_t i = 0; i < now->count; i++) {
                 const member *m = &now->members[i];
@@ -524,27 +516,27 @@ static bool promote(consensus *c, const membership *now, const bool *alive, uint
                 uint32_t more;
                 if (m->voter || m->stays || !alive[i] || !raft_progress_of(r, id, &progress))
                         continue;
-                const uint32_t before = catch_up_rounds(&c->steering->catch_up, id);
-                if (!catch_up_look(&c->steering->catch_up, id, progress.match, last, now_us, c->o.config.election_us)) {
-                        const uint32_t rounds = catch_up_rounds(&c->steering->catch_up, id);
-                        if (rounds != before && rounds > ROUNDS_WARN && rq_log_allowed(&c->steering->limit, &more))
+                const uint32_t before = catch_up_rounds(&s->catch_up, id);
+                if (!catch_up_look(&s->catch_up, id, progress.match, last, now_us, s->node->o.config.election_us)) {
+                        const uint32_t rounds = catch_up_rounds(&s->catch_up, id);
+                        if (rounds != before && rounds > ROUNDS_WARN && rq_log_allowed(&s->limit, &more))
                                 rq_log_warning("Node \"%s\" doesn't catch up: it is no voter after %u rounds, each of "
                                                "which took more than "
                                                "-raft-heartbeat-timeout (%u more)",
                                                m->node_id, rounds - 1, more);
                         continue;
                 }
-                if (!divergence_same_extensions(c->divergence, id)) {
-                        if (rq_log_allowed(&c->steering->limit, &more))
+                if (!divergence_same_extensions(s->divergence, id)) {
+                        if (rq_log_allowed(&s->limit, &more))
                                 rq_log_warning("Node \"%s\" is no voter yet: it has other extensions than this node "
                                                "(-extensions-path). Start it with the same files",
                                                m->node_id);
                         continue;
                 }
-                if (m->witness && !full_voters_have_members(c))
+                if (m->witness && !full_voters_have_members(s->node))
                         continue;
                 member_change_promote(now, alive, id, change);
-                if (change->verdict == MEMBER_CHANGE_WANTED && propose(c, &change->wanted)) {
+                if (change->verdict == MEMBER_CHANGE_WANTED && propose(s->node, &change->wanted)) {
                         rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED,
                                      "Node \"%s\" at %s has caught up and becomes a voter", m->node_id, m->raft_addr);
                         return true;
@@ -555,9 +547,9 @@ static bool promote(consensus *c, const membership *now, const bool *alive, uint
 
 /* Notes since when each member has been silent. A new leader's watch begins anew, since it hasn't
  * waited yet. So does the watch of a member that is added, or that answers. */
-static void watch(consensus *c, const membership *now, const bool *alive, uint64_t now_us,
+static void watch(struct steering *s, const membership *now, const bool *alive, uint64_t now_us,
                   uint64_t silent_us[static MEMBERSHIP_COUNT_MAX]) {
-        steering *s = c->steering, before = *s;
+        const struct steering before = *s;
         s->silent_count = 0;
         for (uint32_t i = 0; i < now->count; i++) {
                 const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
@@ -574,23 +566,24 @@ static void watch(consensus *c, const membership *now, const bool *alive, uint64
         }
 }
 
-static bool reap(consensus *c, const membership *now, const bool *alive, uint64_t now_us, member_change *change) {
+static bool reap(struct steering *s, const membership *now, const bool *alive, uint64_t now_us, member_change *change) {
         uint64_t silent_us[MEMBERSHIP_COUNT_MAX];
-        watch(c, now, alive, now_us, silent_us);
-        for (uint32_t i = 0; i < now->count && !needs_others(c); i++) {
+        watch(s, now, alive, now_us, silent_us);
+        for (uint32_t i = 0; i < now->count && !needs_others(s); i++) {
                 const member *m = &now->members[i];
                 const raft_id id = membership_raft_id(&m->disk_uuid);
-                const uint64_t limit_us = m->voter ? c->o.config.reap_voter_us : c->o.config.reap_learner_us;
+                const uint64_t limit_us = m->voter ? s->node->o.config.reap_voter_us
+                                                   : s->node->o.config.reap_learner_us;
                 uint32_t more;
-                if (limit_us == 0 || alive[i] || silent_us[i] < limit_us || !has_caught_up(c))
+                if (limit_us == 0 || alive[i] || silent_us[i] < limit_us || !has_caught_up(s))
                         continue;
                 member_change_drop(now, alive, id, change);
-                if (awaits_trial(c, (quorum_request) { .number = id }, now, alive, m->node_id, change))
+                if (awaits_trial(s, (quorum_request) { .number = id }, now, alive, m->node_id, change))
                         return false;
-                if (change->verdict == MEMBER_CHANGE_REFUSED && rq_log_allowed(&c->steering->limit, &more))
+                if (change->verdict == MEMBER_CHANGE_REFUSED && rq_log_allowed(&s->limit, &more))
                         rq_log_warning("Node \"%s\" should be reaped, but: %s (%u more)", m->node_id, change->text,
                                        more);
-                if (change->verdict == MEMBER_CHANGE_WANTED && propose(c, &change->wanted)) {
+                if (change->verdict == MEMBER_CHANGE_WANTED && propose(s->node, &change->wanted)) {
                         rq_log_event(LOG_WARNING, RQ_MSG_MEMBERS_CHANGED,
                                      "Node \"%s\" at %s was silent for %" PRIu64 " s and is removed "
                                      "(-raft-reap-%snode-timeout)",
@@ -601,29 +594,43 @@ static bool reap(consensus *c, const membership *now, const bool *alive, uint64_
         return false;
 }
 
-static void look(consensus *c, const membership *now, uint64_t now_us) {
+static void look(struct steering *s, const membership *now, uint64_t now_us) {
         /* Not cleared: it has 17 kB, and a leader looks 50 times a second. */
         RQ_CLEANUP(rq_freep) member_change *change = malloc(sizeof *change);
         bool alive[MEMBERSHIP_COUNT_MAX];
         if (change == NULL)
                 return;
-        look_around(c, now, alive);
-        (void) (settle_recovery(c, now) || follow_addresses(c, now, change) || promote(c, now, alive, now_us, change) ||
-                reap(c, now, alive, now_us, change));
+        look_around(s->node, now, alive);
+        (void) (settle_recovery(s->node, now) || follow_addresses(s->node, now, change) ||
+                promote(s, now, alive, now_us, change) || reap(s, now, alive, now_us, change));
 }
 
-void steering_turn(consensus *c) {
+static void step(void *arg) {
+        struct steering *s = arg;
         const uint64_t now_us = rq_clock_mono_us();
-        const raft_term term = raft_term_of(driver_raft(c->driver));
-        if (!is_leader(c) || c->stopping || now_us < c->steering->next_us)
+        const raft_term term = node_term(s->node);
+        if (!is_leader(s->node) || node_is_stopping(s->node) || now_us < s->next_us)
                 return;
-        if (term != c->steering->term) {
-                c->steering->term = term;
-                c->steering->silent_count = 0;
-                c->steering->catch_up = (catch_up) {0};
+        if (term != s->term) {
+                s->term = term;
+                s->silent_count = 0;
+                s->catch_up = (catch_up) {0};
         }
-        c->steering->next_us = now_us + LOOK_INTERVAL_US;
-        const membership *now = settled(c);
+        s->next_us = now_us + LOOK_INTERVAL_US;
+        const membership *now = settled(s->node);
         if (now != NULL)
-                look(c, now, now_us);
+                look(s, now, now_us);
 }
+
+rq_err steering_init(struct steering *s, node_context *node, const struct divergence *divergence,
+                     struct join_auth *join_auth, const struct roster *roster, const struct stuck *stuck) {
+        s->node = node;
+        s->divergence = divergence;
+        s->join_auth = join_auth;
+        s->roster = roster;
+        s->stuck = stuck;
+        s->limit = (rq_log_limit) { .interval_ms = 10000, .burst = 1 };
+        return RQ_OK;
+}
+
+const part steering_part = { .size = sizeof(struct steering), .step = step };

@@ -1,15 +1,21 @@
 /* What a leader decides about the membership: which nodes are taken in, become voters, have moved,
  * or are removed. It makes one change at a time, and remembers nothing outside of the log. A node
- * that wants something asks again until it is so, and asks the next leader, too. */
+ * that wants something asks again until it is so, and asks the next leader, too.
+ * Unasked, the leader promotes learners, follows changed addresses, and reaps silent members. */
 #ifndef RQ_CONSENSUS_STEERING_H
 #define RQ_CONSENSUS_STEERING_H
 
+#include "compare/divergence.h"
+#include "compare/stuck.h"
+#include "context/part.h"
 #include "core/quorum_trial.h"
-#include "node/consensus.h"
+#include "membership/join_auth.h"
+#include "membership/roster.h"
 
-typedef struct steering steering;
-rq_err steering_new(steering **ret_steering); /* RQ_ENOMEM */
-steering *steering_free(steering *s);         /* accepts NULL, returns it */
+struct steering;
+extern const part steering_part;
+rq_err steering_init(struct steering *s, node_context *node, const struct divergence *divergence,
+                     struct join_auth *join_auth, const struct roster *roster, const struct stuck *stuck);
 
 /* What a leader has seen of nodes that join, for /debug/vars. */
 typedef struct steering_joins {
@@ -17,38 +23,38 @@ typedef struct steering_joins {
         /* New nodes; members that came from their known address, and from another one. */
         uint64_t taken_in, at_home, moved;
 } steering_joins;
-steering_joins steering_joins_of(const consensus *c);
-
-/* To be called in each turn: promotes learners, follows addresses, removes members that are silent
- * for long. */
-void steering_turn(consensus *c);
+steering_joins steering_joins_of(const struct steering *s);
 
 /* A node asks to become a member. payload: see peer_join_result. */
-void steering_join(consensus *c, const peer_hello *from, const peers_join *join, peer_join_reply *ret_reply,
+void steering_join(struct steering *s, const peer_hello *from, const peers_join *join, peer_join_reply *ret_reply,
                    rq_buf *ret_payload);
 
+/* The same for a node that bootstraps a cluster with this one. It is not added, but counts once its user is checked. */
+void steering_meet_founder(struct steering *s, const peer_hello *from, const peers_join *join, peer_join_reply *reply,
+                           rq_buf *payload);
+
 /* A member has started, and looks for the others with -join. It is only counted. */
-void steering_visit(consensus *c, const peer_hello *from);
+void steering_visit(struct steering *s, const peer_hello *from);
 
 /* Makes the read replica with this node id a voter, when it has caught up. The result and text are as
  * those of steering_remove(); it is done when the node votes. */
-peer_remove_result steering_promote(consensus *c, const char *node_id, char *text, size_t text_size);
+peer_remove_result steering_promote(node_context *node, const char *node_id, char *text, size_t text_size);
 
 /* Makes the voter with this node id a read replica. The result and text are as those of steering_remove(). */
-peer_remove_result steering_demote(consensus *c, quorum_request request, const char *node_id, char *text,
+peer_remove_result steering_demote(struct steering *s, quorum_request request, const char *node_id, char *text,
                                    size_t text_size);
 
 /* Removes the member with this node id. request: the same for each repetition. text: filled in with REFUSED. */
-peer_remove_result steering_remove(consensus *c, quorum_request request, const char *node_id, char *text,
+peer_remove_result steering_remove(struct steering *s, quorum_request request, const char *node_id, char *text,
                                    size_t text_size);
 
 /* What to do with a node of our cluster that isn't a member as far as this node knows. */
-peers_stranger steering_stranger(const consensus *c, const peer_hello *from);
+peers_stranger steering_stranger(const node_context *node, const peer_hello *from);
 
 /* The index of the configuration entry that this node knows. */
-raft_index steering_configuration_index(const consensus *c);
+raft_index steering_configuration_index(const node_context *node);
 
 /* Whether every other member is connected. */
-bool steering_is_complete(const consensus *c);
+bool steering_is_complete(const node_context *node);
 
 #endif

@@ -7,19 +7,20 @@
 #ifndef RQ_CONSENSUS_TWINS_H
 #define RQ_CONSENSUS_TWINS_H
 
-#include "node/consensus.h"
+#include "context/part.h"
 #include "peer/peers.h"
 
-typedef struct twins twins;
-twins *twins_new(void); /* NULL: no memory. free() ends it */
+struct twins;
+extern const part twins_part;
+rq_err twins_init(struct twins *t, node_context *node);
 
 /* Judges a start by the other run of its disk that is connected. GOOD: there is none. LATER: that
  * one was asked whether it lives. OLD_COPY: it does. */
-peers_start twins_judge(consensus *c, const peer_hello *from);
-void twins_on_pong(consensus *c, raft_id from, uint64_t number);
+peers_start twins_judge(struct twins *t, const peer_hello *from);
+void twins_on_pong(struct twins *t, raft_id from, uint64_t number);
 
 /* Whether this start is to wait: it comes from another address than its node's, and the node may come
  * back there. It was here a moment ago, or this node has only just been started. */
-bool twins_may_return(const consensus *c, const peer_hello *from);
+bool twins_may_return(const struct twins *t, const peer_hello *from);
 
 #endif

@@ -1,4 +1,4 @@
-/* The body of HORIZON, by which nodes find out what their stores have made visible (node/horizon.h). Fixed fields,
+/* The body of HORIZON, by which nodes find out what their stores have made visible (requests/horizon.h). Fixed fields,
  * little-endian, strictly decoded; docs/internals/wire.md. Pure. */
 #ifndef RQ_CONSENSUS_PEER_HORIZON_H
 #define RQ_CONSENSUS_PEER_HORIZON_H

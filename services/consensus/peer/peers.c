@@ -476,7 +476,6 @@ rq_err peers_send_remove_reply(peers *p, const peer_remove *remove, peer_remove_
         return send_frame(p, remove->from, PEER_CONTROL, PEER_REMOVE_REPLY, rq_bytes_of(body, sizeof body), &words, 1);
 }
 
-
 rq_err peers_send_ping(peers *p, raft_id to, uint64_t number) {
         uint8_t body[PEER_PING_BYTES];
         if (is_older(p, to, PEER_MINOR_PING))

@@ -4,19 +4,16 @@
 #ifndef RQ_CONSENSUS_POSITION_H
 #define RQ_CONSENSUS_POSITION_H
 
-#include "node/consensus.h"
+#include "context/part.h"
 
-typedef struct positions positions;
-
-positions *positions_new(void); /* NULL: no memory. free() ends it */
-
-/* At the end of each turn. A leader has one with each heartbeat. */
-void positions_turn(consensus *c);
+struct positions;
+extern const part positions_part;
+rq_err positions_init(struct positions *pos, node_context *node);
 
 /* This record is the next one for a witness, and has more than WITNESS_WRITE_BYTES_MAX. */
-void positions_note_large(consensus *c, const uint8_t *record);
+void positions_note_large(struct positions *pos, const uint8_t *record);
 
 /* Whether this entry isn't to be sent to the witness for now: it is large, and the full voters can do without it. */
-bool positions_hold_back(consensus *c, raft_id to, raft_index index);
+bool positions_hold_back(struct positions *pos, raft_id to, raft_index index);
 
 #endif

@@ -3,7 +3,7 @@
 #ifndef RQ_CONSENSUS_RESEED_H
 #define RQ_CONSENSUS_RESEED_H
 
-#include "node/consensus.h"
+#include "context/context.h"
 
 /* From now on the store gets nothing of the log, and this node serves nothing, until another node's
  * database, as of index or later, has replaced its own. The node asks the leader for that by
@@ -15,11 +15,11 @@
  * a sentence for the journal and for clients.
  * Errors: RQ_EAGAIN (there is no store, or it hasn't said where it is), RQ_EVERSION (its build is
  * older), those of ipc_link_send(). */
-rq_err reseed_store(consensus *c, raft_index index, const char *reason);
+rq_err reseed_store(node_context *node, raft_index index, const char *reason);
 
 /* Makes a read replica a voter, if it alone has a database that the voters need: only leaders send
  * databases. id 0: any replica. To be called on the leader. Nothing happens while the members
  * change, or while the replica is not connected. */
-void reseed_make_voter(consensus *c, raft_id id);
+void reseed_make_voter(node_context *node, raft_id id);
 
 #endif

@@ -4,53 +4,42 @@
 #ifndef RQ_CONSENSUS_SNAPSHOT_IN_H
 #define RQ_CONSENSUS_SNAPSHOT_IN_H
 
+#include "context/part.h"
 #include "io/base_file.h"
 #include "ipc/ipc_link.h"
-#include "node/consensus.h"
 #include "peer/peer_snapshot.h"
+#include "snapshot/snapshot_out.h"
 
-typedef struct snapshot_receipt snapshot_receipt;
-
-/* Whoever has the folder closes it while the log begins anew, and opens it again: see folder.h. */
-typedef struct snapshot_folder {
-        void (*leave)(consensus *c, const char *why);
-        void (*reopen)(consensus *c);
-} snapshot_folder;
-
-/* Errors: RQ_ENOMEM. */
-rq_err snapshot_receipt_new(consensus *c, const snapshot_folder *folder, snapshot_receipt **ret_receipt);
-snapshot_receipt *snapshot_receipt_free(snapshot_receipt *s); /* NULL is fine */
+struct snapshot_receipt;
+extern const part snapshot_receipt_part;
+rq_err snapshot_receipt_init(struct snapshot_receipt *s, node_context *node, struct snapshot_sends *snapshot_sends);
 
 /* To be called before the folder is opened. Finishes what a snapshot had begun, also before the
  * process ended. Errors are logged. */
-rq_err snapshot_receipt_finish_rebase(snapshot_receipt *s, const rq_uuid *disk_uuid);
+rq_err snapshot_receipt_finish_rebase(struct snapshot_receipt *s, const rq_uuid *disk_uuid);
 const base_file *snapshot_receipt_base(
-        const snapshot_receipt *s); /* where the log may have to begin anew; index 0: nowhere */
-
-/* At the end of each turn. */
-void snapshot_receipt_turn(snapshot_receipt *s);
-uint64_t snapshot_receipt_deadline_us(const snapshot_receipt *s);
+        const struct snapshot_receipt *s); /* where the log may have to begin anew; index 0: nowhere */
 
 /* Frames of this node's own store. Errors: RQ_EPROTO: close the link. */
-rq_err snapshot_receipt_on_state(snapshot_receipt *s, const ipc_frame *frame);
-void snapshot_receipt_store_gone(snapshot_receipt *s);
+rq_err snapshot_receipt_on_state(struct snapshot_receipt *s, const ipc_frame *frame);
+void snapshot_receipt_store_gone(struct snapshot_receipt *s);
 
 /* The store has said where it stands. True: a snapshot has ended there, now or before a crash. The
- * log follows at the end of the turn, and then the store's FETCH comes again. */
-bool snapshot_receipt_on_fetch(snapshot_receipt *s, raft_index applied, raft_term term);
+ * log follows at the end of the iteration, and then the store's FETCH comes again. */
+bool snapshot_receipt_on_fetch(struct snapshot_receipt *s, raft_index applied, raft_term term);
 
 /* The members' frames. Errors: RQ_EPROTO: close the link. */
-rq_err snapshot_receipt_on_offer(snapshot_receipt *s, const peer_snapshot_offer *offer, rq_bytes payload);
-void snapshot_receipt_on_chunk(snapshot_receipt *s, const peer_snapshot_chunk *chunk, rq_bytes data);
+rq_err snapshot_receipt_on_offer(struct snapshot_receipt *s, const peer_snapshot_offer *offer, rq_bytes payload);
+void snapshot_receipt_on_chunk(struct snapshot_receipt *s, const peer_snapshot_chunk *chunk, rq_bytes data);
 
 /* A store that applies the log while it is repaired will continue from the snapshot, so the log must be kept from
  * there. Returns the checkpoint index that counts. */
-raft_index snapshot_receipt_limit_checkpoint(const snapshot_receipt *s, raft_index checkpoint);
+raft_index snapshot_receipt_limit_checkpoint(const struct snapshot_receipt *s, raft_index checkpoint);
 
 /* Whether the store is replacing its database, or hasn't reported on the new one yet. */
-bool snapshot_receipt_is_installing(const snapshot_receipt *s);
+bool snapshot_receipt_is_installing(const struct snapshot_receipt *s);
 
 /* For status: "" if none is under way. Static text. */
-const char *snapshot_receipt_view(const snapshot_receipt *s, uint64_t *ret_offset, uint64_t *ret_bytes);
+const char *snapshot_receipt_view(const struct snapshot_receipt *s, uint64_t *ret_offset, uint64_t *ret_bytes);
 
 #endif

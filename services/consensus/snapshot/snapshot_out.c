@@ -1,13 +1,12 @@
 #include "snapshot/snapshot_out.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "consensus.pb-c.h"
+#include "context/origin.h"
 #include "log/log_fields.h"
-#include "node/origin.h"
 
 enum {
         RETRY_US     = 2 * 1000 * 1000,
@@ -53,7 +52,9 @@ typedef struct wish {
 } wish;
 
 struct snapshot_sends {
-        consensus *c;
+        node_context *node;
+
+        snapshot_source source;
         uint64_t session;
         outgoing sends[SNAPSHOT_SENDS_MAX];
         wish wishes[MEMBERSHIP_COUNT_MAX];
@@ -66,28 +67,24 @@ struct snapshot_sends {
 
 /* --- to the store ----------------------------------------------------------- */
 
-static ipc_link *store_of(const snapshot_sends *s) {
-        return s->c->store != NULL ? ipc_connector_link(s->c->store) : NULL;
-}
-
-static rq_err ask_open(snapshot_sends *s, const outgoing *x) {
+static rq_err ask_open(struct snapshot_sends *s, const outgoing *x) {
         uint8_t packed[BODY_BYTES];
         Rq__SnapshotOpen body = RQ__SNAPSHOT_OPEN__INIT;
         body.session = x->session;
         body.min_index = x->min_index;
         body.as_stream = true;
         size_t size = rq__snapshot_open__pack(&body, packed);
-        return ipc_link_send(store_of(s), IPC_SNAPSHOT_OPEN, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
+        return ipc_link_send(node_store_link(s->node), IPC_SNAPSHOT_OPEN, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
 }
 
-static void tell_store(const snapshot_sends *s, ipc_type type, const uint8_t *packed, size_t size) {
-        ipc_link *store = store_of(s);
+static void tell_store(const struct snapshot_sends *s, ipc_type type, const uint8_t *packed, size_t size) {
+        ipc_link *store = node_store_link(s->node);
         if (store != NULL) /* else it has ended everything by itself */
                 (void) ipc_link_send(store, type, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
 }
 
 /* Asks the store for more of the image. from UINT64_MAX: the store goes on from where it is. */
-static void ask_read(snapshot_sends *s, const outgoing *x, uint64_t from) {
+static void ask_read(struct snapshot_sends *s, const outgoing *x, uint64_t from) {
         uint8_t packed[BODY_BYTES];
         Rq__SnapshotRead body = RQ__SNAPSHOT_READ__INIT;
         body.session = x->session;
@@ -97,7 +94,7 @@ static void ask_read(snapshot_sends *s, const outgoing *x, uint64_t from) {
         tell_store(s, IPC_SNAPSHOT_READ, packed, rq__snapshot_read__pack(&body, packed));
 }
 
-static void ask_close(snapshot_sends *s, const outgoing *x) {
+static void ask_close(struct snapshot_sends *s, const outgoing *x) {
         uint8_t packed[BODY_BYTES];
         Rq__SnapshotSession body = RQ__SNAPSHOT_SESSION__INIT;
         body.session = x->session;
@@ -107,26 +104,26 @@ static void ask_close(snapshot_sends *s, const outgoing *x) {
 /* --- the list --------------------------------------------------------------- */
 
 /* The place of the snapshot for this member; SNAPSHOT_SENDS_MAX: none is sent to it. */
-static size_t place_of(const snapshot_sends *s, raft_id id) {
+static size_t place_of(const struct snapshot_sends *s, raft_id id) {
         size_t i = 0;
         while (i < SNAPSHOT_SENDS_MAX && (s->sends[i].phase == SEND_FREE || s->sends[i].to != id))
                 i++;
         return i;
 }
 
-static outgoing *send_to(snapshot_sends *s, raft_id id) {
+static outgoing *send_to(struct snapshot_sends *s, raft_id id) {
         const size_t place = place_of(s, id);
         return place < SNAPSHOT_SENDS_MAX ? &s->sends[place] : NULL;
 }
 
-static outgoing *send_of(snapshot_sends *s, uint64_t session) {
+static outgoing *send_of(struct snapshot_sends *s, uint64_t session) {
         for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++)
                 if (s->sends[i].phase != SEND_FREE && s->sends[i].session == session)
                         return &s->sends[i];
         return NULL;
 }
 
-static wish *wish_of(snapshot_sends *s, raft_id id) {
+static wish *wish_of(struct snapshot_sends *s, raft_id id) {
         wish *spare = &s->wishes[0];
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 if (s->wishes[i].id == id)
@@ -138,39 +135,34 @@ static wish *wish_of(snapshot_sends *s, raft_id id) {
         return spare;
 }
 
-static const char *name_of(const snapshot_sends *s, raft_id id) {
-        const member *m = members_find(s->c, id);
-        return m != NULL ? m->node_id : "?";
-}
-
 /* Ends the sending of a snapshot. retry: it is still needed, but not at once. */
-static void end(snapshot_sends *s, outgoing *x, bool retry) {
+static void end(struct snapshot_sends *s, outgoing *x, bool retry) {
         wish *w = wish_of(s, x->to);
         w->wanted = w->wanted && retry;
         w->after_us = retry ? rq_clock_mono_us() + RETRY_US : 0;
-        peers_snapshot_disconnect(s->c->peers, x->to);
+        peers_snapshot_disconnect(s->node->peers, x->to);
         ask_close(s, x);
         rq_buf_done(&x->membership);
         rq_buf_done(&x->state);
         *x = (outgoing) {0};
 }
 
-static void give_up(snapshot_sends *s, outgoing *x, const char *why) {
+static void give_up(struct snapshot_sends *s, outgoing *x, const char *why) {
         rq_log_event(LOG_WARNING, RQ_MSG_SEED_FAILED,
                      "The snapshot for node \"%s\" was given up at %" PRIu64 " of %" PRIu64 " bytes: %s",
-                     name_of(s, x->to), x->offset, x->offer.bytes, why);
+                     node_member_name(s->node, x->to), x->offset, x->offer.bytes, why);
         end(s, x, true);
 }
 
 /* How large the log may get while a member catches up: what follows the snapshot is kept until it
  * weighs more than another snapshot would. */
-static uint64_t held_bytes(const snapshot_sends *s, const outgoing *x) {
-        const consensus_config *config = &s->c->o.config;
+static uint64_t held_bytes(const struct snapshot_sends *s, const outgoing *x) {
+        const consensus_config *config = &s->node->o.config;
         const uint64_t with_bytes = config->log_kept_bytes + x->offer.bytes;
         return with_bytes > config->log_held_bytes ? with_bytes : config->log_held_bytes;
 }
 
-static void begin(snapshot_sends *s, raft_id to, raft_index min_index) {
+static void begin(struct snapshot_sends *s, raft_id to, raft_index min_index) {
         outgoing *x = NULL;
         for (size_t i = 0; i < SNAPSHOT_SENDS_MAX && x == NULL; i++)
                 if (s->sends[i].phase == SEND_FREE)
@@ -179,34 +171,36 @@ static void begin(snapshot_sends *s, raft_id to, raft_index min_index) {
                 return; /* begun when another one is done */
         wish_of(s, to)->held_bytes = 0;
         *x = (outgoing) { .phase = SEND_OPENING,
-                         .to = to,
-                         .session = ++s->session,
-                         .min_index = min_index,
-                         .verified = !s->c->snapshots_unverified,
-                         .heard_us = rq_clock_mono_us() };
+                          .to = to,
+                          .session = ++s->session,
+                          .min_index = min_index,
+                          .verified = s->source == SOURCE_VERIFIED,
+                          .heard_us = rq_clock_mono_us() };
         if (ask_open(s, x) < 0)
                 *x = (outgoing) {0};
 }
 
-/* --- the turn --------------------------------------------------------------- */
+/* --- the step --------------------------------------------------------------- */
 
-static bool needs_one(const snapshot_sends *s, const wish *w, raft_id id) {
+static bool needs_one(const struct snapshot_sends *s, const wish *w, raft_id id) {
         raft_progress_view p;
-        return raft_progress_of(driver_raft(s->c->driver), id, &p) && (p.state == RAFT_SNAPSHOT || w->wanted);
+        return raft_progress_of(node_raft(s->node), id, &p) && (p.state == RAFT_SNAPSHOT || w->wanted);
 }
 
-bool snapshot_sends_is_needed(const snapshot_sends *s, raft_id id) {
+void snapshot_sends_set_source(struct snapshot_sends *s, snapshot_source source) { s->source = source; }
+
+bool snapshot_sends_is_needed(const struct snapshot_sends *s, raft_id id) {
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 if (s->wishes[i].id == id)
                         return needs_one(s, &s->wishes[i], id);
         return needs_one(s, &(wish) {0}, id);
 }
 
-static void send_offer(snapshot_sends *s, outgoing *x) {
+static void send_offer(struct snapshot_sends *s, outgoing *x) {
         const rq_bytes pieces[] = { rq_buf_bytes(&x->membership), rq_buf_bytes(&x->state) };
-        x->offer.term = raft_term_of(driver_raft(s->c->driver));
+        x->offer.term = node_term(s->node);
         x->offered_us = rq_clock_mono_us();
-        if (peers_send_snapshot_offer(s->c->peers, &x->offer, pieces) >= 0)
+        if (peers_send_snapshot_offer(s->node->peers, &x->offer, pieces) >= 0)
                 x->phase = SEND_OFFERED;
 }
 
@@ -219,7 +213,7 @@ static bool is_silent(const outgoing *x, uint64_t now_us) {
                (x->phase == SEND_RUNNING && now_us - since_us > SILENCE_US);
 }
 
-static void check_running(snapshot_sends *s, uint64_t now_us) {
+static void check_running(struct snapshot_sends *s, uint64_t now_us) {
         for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++) {
                 outgoing *x = &s->sends[i];
                 if (x->phase == SEND_FREE)
@@ -234,13 +228,13 @@ static void check_running(snapshot_sends *s, uint64_t now_us) {
         }
 }
 
-static void end_sends(snapshot_sends *s, bool retry) {
+static void end_sends(struct snapshot_sends *s, bool retry) {
         for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++)
                 if (s->sends[i].phase != SEND_FREE)
                         end(s, &s->sends[i], retry);
 }
 
-static void end_all(snapshot_sends *s) {
+static void end_all(struct snapshot_sends *s) {
         end_sends(s, false);
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 s->wishes[i].held_bytes = 0;
@@ -248,14 +242,14 @@ static void end_all(snapshot_sends *s) {
 
 /* Stops holding the log for a member that needs nothing any more that could be dropped, or that
  * doesn't come nearer. */
-static void check_catching_up(snapshot_sends *s, uint64_t now_us) {
+static void check_catching_up(struct snapshot_sends *s, uint64_t now_us) {
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 wish *w = &s->wishes[i];
                 raft_progress_view p;
                 if (w->held_bytes == 0)
                         continue;
-                if (!raft_progress_of(driver_raft(s->c->driver), w->id, &p) ||
-                    p.match >= driver_stream(s->c->driver)->checkpoint) {
+                if (!raft_progress_of(node_raft(s->node), w->id, &p) ||
+                    p.match >= driver_stream(s->node->driver)->checkpoint) {
                         w->held_bytes = 0;
                 } else if (p.match > w->match) {
                         w->match = p.match;
@@ -268,61 +262,62 @@ static void check_catching_up(snapshot_sends *s, uint64_t now_us) {
 
 /* Forgets the wishes of nodes that aren't members any more, and times that are over: nobody needs
  * to look again for them. */
-static void forget_wishes(snapshot_sends *s, uint64_t now_us) {
+static void forget_wishes(struct snapshot_sends *s, uint64_t now_us) {
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 wish *w = &s->wishes[i];
                 if (w->after_us <= now_us)
                         w->after_us = 0;
-                if (w->wanted && members_find(s->c, w->id) == NULL)
+                if (w->wanted && node_find_member(s->node, w->id) == NULL)
                         *w = (wish) {0};
         }
 }
 
 /* Whether this leader may send its database. One that isn't that of a majority heals nobody: a
  * member that needs a database gets it from the next leader. */
-static bool may_send(const consensus *c) {
-        return raft_role_of(driver_raft(c->driver)) == RAFT_LEADER && !c->store_out && !c->store_refuted;
+static bool may_send(const node_context *node) {
+        return node_leads(node) && !node->store.out && !node->store.refuted;
 }
 
-void snapshot_sends_turn(snapshot_sends *s) {
-        consensus *c = s->c;
+static void step(void *arg) {
+        struct snapshot_sends *s = arg;
         const uint64_t now_us = rq_clock_mono_us();
-        if (!may_send(c) || c->store_damaged) {
+        if (!may_send(s->node) || s->node->store.damaged) {
                 end_all(s);
                 return;
         }
         check_running(s, now_us);
         check_catching_up(s, now_us);
-        const membership *m = driver_membership(c->driver, NULL);
+        const membership *m = node_members(s->node);
         if (m != NULL)
                 forget_wishes(s, now_us);
         /* A snapshot is sent even before an entry of this term is committed: the member that needs
          * it may be needed for that commit. What the store has is committed in any case. */
-        const bool able = store_of(s) != NULL && driver_stream(c->driver)->state == STREAM_OPEN && !c->snapshots_held;
-        for (uint32_t i = 0; able && !c->stopping && m != NULL && i < m->count; i++) {
+        const bool able = node_store_link(s->node) != NULL && driver_stream(s->node->driver)->state == STREAM_OPEN &&
+                          s->source != SOURCE_WITHHELD;
+        for (uint32_t i = 0; able && !node_is_stopping(s->node) && m != NULL && i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 wish *w;
                 raft_progress_view p;
-                if (id == c->raft_id || m->members[i].witness || send_to(s, id) != NULL ||
-                    !raft_progress_of(driver_raft(c->driver), id, &p))
+                if (id == s->node->raft_id || m->members[i].witness || send_to(s, id) != NULL ||
+                    !raft_progress_of(node_raft(s->node), id, &p))
                         continue;
                 w = wish_of(s, id);
-                if (needs_one(s, w, id) && now_us >= w->after_us && peers_is_up(c->peers, id))
+                if (needs_one(s, w, id) && now_us >= w->after_us && peers_is_up(s->node->peers, id))
                         begin(s, id, w->min_index);
         }
 }
 
-uint64_t snapshot_sends_deadline_us(const snapshot_sends *s) {
+static uint64_t next_deadline_us(const void *arg) {
+        const struct snapshot_sends *s = arg;
         bool busy = false;
         for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++)
                 busy |= s->sends[i].phase != SEND_FREE;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 busy |= s->wishes[i].wanted || s->wishes[i].after_us > 0 || s->wishes[i].held_bytes > 0;
-        return busy && raft_role_of(driver_raft(s->c->driver)) == RAFT_LEADER ? rq_clock_mono_us() + LOOK_US
-                                                                              : UINT64_MAX;
+        return busy && node_leads(s->node) ? rq_clock_mono_us() + LOOK_US : UINT64_MAX;
 }
 
-raft_index snapshot_sends_held(const snapshot_sends *s, uint64_t log_bytes) {
+raft_index snapshot_sends_held(const struct snapshot_sends *s, uint64_t log_bytes) {
         raft_index held = UINT64_MAX;
         for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++) {
                 const outgoing *x = &s->sends[i];
@@ -332,7 +327,7 @@ raft_index snapshot_sends_held(const snapshot_sends *s, uint64_t log_bytes) {
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
                 const wish *w = &s->wishes[i];
                 raft_progress_view p;
-                if (log_bytes < w->held_bytes && raft_progress_of(driver_raft(s->c->driver), w->id, &p) &&
+                if (log_bytes < w->held_bytes && raft_progress_of(node_raft(s->node), w->id, &p) &&
                     p.match < held)
                         held = p.match;
         }
@@ -341,7 +336,7 @@ raft_index snapshot_sends_held(const snapshot_sends *s, uint64_t log_bytes) {
 
 /* --- frames of the store ---------------------------------------------------- */
 
-void snapshot_sends_store_came(snapshot_sends *s, raft_index applied) {
+void snapshot_sends_store_came(struct snapshot_sends *s, raft_index applied) {
         if (!s->store_came)
                 s->found_until = applied;
         s->store_came = true;
@@ -350,11 +345,11 @@ void snapshot_sends_store_came(snapshot_sends *s, raft_index applied) {
 /* Adds the members as the log said them at the start. These count until it is known what is
  * committed by now: until then the store stays where it was, and the driver may remember only a
  * later change, of which the hard state knows that it is committed. */
-static bool add_found_membership(const snapshot_sends *s, outgoing *x, raft_index index) {
+static bool add_found_membership(const struct snapshot_sends *s, outgoing *x, raft_index index) {
         log_configuration found = log_configurations_at(&s->found, index);
         if (index > s->found_until || found.index == 0)
                 return false;
-        if (s->found_members.size > 0 && found.index <= driver_members_known(s->c->driver))
+        if (s->found_members.size > 0 && found.index <= driver_members_known(s->node->driver))
                 found.body = rq_buf_bytes(&s->found_members);
         x->offer.configuration_index = found.index;
         return rq_buf_append_bytes(&x->membership, found.body) >= 0;
@@ -362,9 +357,9 @@ static bool add_found_membership(const snapshot_sends *s, outgoing *x, raft_inde
 
 /* Adds the members at the image's index: a later change comes with the log. RQ_EAGAIN: the image is
  * older than what this node still remembers. */
-static rq_err add_membership(snapshot_sends *s, outgoing *x, raft_index index, raft_index *ret_min_index) {
+static rq_err add_membership(struct snapshot_sends *s, outgoing *x, raft_index index, raft_index *ret_min_index) {
         raft_index at = 0;
-        const membership *m = driver_membership_at(s->c->driver, index, &at);
+        const membership *m = driver_membership_at(s->node->driver, index, &at);
         if (m == NULL && add_found_membership(s, x, index))
                 return RQ_OK;
         if (m == NULL) {
@@ -372,18 +367,18 @@ static rq_err add_membership(snapshot_sends *s, outgoing *x, raft_index index, r
                 return RQ_EAGAIN;
         }
         if (at == 0) { /* no entry has the members of a recovery before its first leader has appended them */
-                (void) driver_membership(s->c->driver, ret_min_index);
+                (void) driver_membership(s->node->driver, ret_min_index);
                 return RQ_EAGAIN;
         }
         x->offer.configuration_index = at;
         return membership_encode(m, &x->membership);
 }
 
-static rq_err take_head(snapshot_sends *s, outgoing *x, const Rq__SnapshotHead *head, rq_bytes state) {
+static rq_err take_head(struct snapshot_sends *s, outgoing *x, const Rq__SnapshotHead *head, rq_bytes state) {
         if (head->id == NULL || head->id->disk_id.len != RQ_UUID_BYTES)
                 return RQ_EPROTO;
         x->offer = (peer_snapshot_offer) {
-                .from = s->c->raft_id,
+                .from = s->node->raft_id,
                 .to = x->to,
                 .session = x->session,
                 .index = head->id->index,
@@ -392,7 +387,7 @@ static rq_err take_head(snapshot_sends *s, outgoing *x, const Rq__SnapshotHead *
                 .bytes = head->bytes,
                 .clock_us = head->clock_us,
                 .verified = x->verified,
-                .origin = origin_of_copy(s->c),
+                .origin = origin_of_copy(s->node),
         };
         memcpy(x->offer.disk_id.bytes, head->id->disk_id.data, RQ_UUID_BYTES);
         x->heard_us = rq_clock_mono_us();
@@ -406,19 +401,19 @@ static rq_err take_head(snapshot_sends *s, outgoing *x, const Rq__SnapshotHead *
         if (r >= 0)
                 r = rq_buf_append_bytes(&x->state, state);
         if (r >= 0)
-                r = peers_snapshot_connect(s->c->peers, x->to);
+                r = peers_snapshot_connect(s->node->peers, x->to);
         if (r < 0) {
                 give_up(s, x, rq_err_text(r));
                 return RQ_OK;
         }
         x->offer.membership_bytes = (uint32_t) x->membership.size;
         x->phase = SEND_CONNECTING;
-        rq_log_notice("Sending a snapshot to node \"%s\": index %" PRIu64 ", %" PRIu64 " bytes", name_of(s, x->to),
-                      x->offer.index, x->offer.bytes);
+        rq_log_notice("Sending a snapshot to node \"%s\": index %" PRIu64 ", %" PRIu64 " bytes",
+                      node_member_name(s->node, x->to), x->offer.index, x->offer.bytes);
         return RQ_OK;
 }
 
-rq_err snapshot_sends_on_head(snapshot_sends *s, const ipc_frame *frame) {
+rq_err snapshot_sends_on_head(struct snapshot_sends *s, const ipc_frame *frame) {
         Rq__SnapshotHead *head = rq__snapshot_head__unpack(NULL, frame->body.size, frame->body.data);
         if (head == NULL)
                 return RQ_EPROTO;
@@ -428,14 +423,14 @@ rq_err snapshot_sends_on_head(snapshot_sends *s, const ipc_frame *frame) {
         return r;
 }
 
-rq_err snapshot_sends_on_chunk(snapshot_sends *s, const ipc_frame *frame) {
+rq_err snapshot_sends_on_chunk(struct snapshot_sends *s, const ipc_frame *frame) {
         Rq__SnapshotChunk *m = rq__snapshot_chunk__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
         outgoing *x = send_of(s, m->session);
         if (x != NULL && x->phase == SEND_RUNNING) {
                 const peer_snapshot_chunk chunk = {
-                        .from = s->c->raft_id,
+                        .from = s->node->raft_id,
                         .to = x->to,
                         .session = x->session,
                         .offset = m->offset,
@@ -445,13 +440,13 @@ rq_err snapshot_sends_on_chunk(snapshot_sends *s, const ipc_frame *frame) {
                 };
                 /* A chunk is lost with its connection. Another offer follows when there is a new
                  * one. */
-                (void) peers_send_snapshot_chunk(s->c->peers, &chunk, frame->payload);
+                (void) peers_send_snapshot_chunk(s->node->peers, &chunk, frame->payload);
         }
         rq__snapshot_chunk__free_unpacked(m, NULL);
         return RQ_OK;
 }
 
-rq_err snapshot_sends_on_failed(snapshot_sends *s, const ipc_frame *frame) {
+rq_err snapshot_sends_on_failed(struct snapshot_sends *s, const ipc_frame *frame) {
         Rq__SnapshotFailed *m = rq__snapshot_failed__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
@@ -462,11 +457,11 @@ rq_err snapshot_sends_on_failed(snapshot_sends *s, const ipc_frame *frame) {
         return RQ_OK;
 }
 
-void snapshot_sends_store_gone(snapshot_sends *s) { end_sends(s, true); }
+void snapshot_sends_store_gone(struct snapshot_sends *s) { end_sends(s, true); }
 
 /* --- frames of the members -------------------------------------------------- */
 
-void snapshot_sends_on_link(snapshot_sends *s, raft_id id, bool up) {
+void snapshot_sends_on_link(struct snapshot_sends *s, raft_id id, bool up) {
         outgoing *x = send_to(s, id);
         if (x == NULL || x->phase == SEND_OPENING)
                 return;
@@ -475,11 +470,11 @@ void snapshot_sends_on_link(snapshot_sends *s, raft_id id, bool up) {
                 send_offer(s, x);
 }
 
-void snapshot_sends_on_reply(snapshot_sends *s, const peer_snapshot_reply *reply) {
+void snapshot_sends_on_reply(struct snapshot_sends *s, const peer_snapshot_reply *reply) {
         if (reply->phase == PEER_SNAPSHOT_DONE &&
-            membership_is_witness(driver_membership(s->c->driver, NULL), reply->from)) { /* of a position */
-                driver_snapshot_done(s->c->driver, reply->from, reply->index);
-                consensus_wake(s->c);
+            membership_is_witness(node_members(s->node), reply->from)) { /* of a position */
+                driver_snapshot_done(s->node->driver, reply->from, reply->index);
+                node_wake(s->node);
                 return;
         }
         outgoing *x = send_of(s, reply->session);
@@ -497,8 +492,9 @@ void snapshot_sends_on_reply(snapshot_sends *s, const peer_snapshot_reply *reply
                 ask_read(s, x, first ? reply->next : UINT64_MAX);
                 break;
         case PEER_SNAPSHOT_DONE:
-                rq_log_notice("Node \"%s\" has the snapshot of index %" PRIu64, name_of(s, x->to), reply->index);
-                driver_snapshot_done(s->c->driver, x->to, reply->index);
+                rq_log_notice("Node \"%s\" has the snapshot of index %" PRIu64, node_member_name(s->node, x->to),
+                              reply->index);
+                driver_snapshot_done(s->node->driver, x->to, reply->index);
                 w->wanted = false;
                 w->held_bytes = held_bytes(s, x);
                 w->match = 0;
@@ -510,16 +506,16 @@ void snapshot_sends_on_reply(snapshot_sends *s, const peer_snapshot_reply *reply
                 w->after_us += (reply->next < PAUSE_S_MAX ? reply->next : PAUSE_S_MAX) * 1000000;
                 break;
         }
-        consensus_wake(s->c);
+        node_wake(s->node);
 }
 
-void snapshot_sends_on_wanted(snapshot_sends *s, const peer_snapshot_wanted *wanted) {
-        if (raft_role_of(driver_raft(s->c->driver)) != RAFT_LEADER)
+void snapshot_sends_on_wanted(struct snapshot_sends *s, const peer_snapshot_wanted *wanted) {
+        if (!node_leads(s->node))
                 return;
         /* The member's log may reach min_index already, and this node's store may get there only with the member's
          * acknowledgements. So the log is probed there. If the probe is rejected, the log needs the snapshot too. */
-        driver_snapshot_done(s->c->driver, wanted->from, wanted->min_index);
-        consensus_wake(s->c);
+        driver_snapshot_done(s->node->driver, wanted->from, wanted->min_index);
+        node_wake(s->node);
         if (send_to(s, wanted->from) != NULL)
                 return;
         wish *w = wish_of(s, wanted->from);
@@ -530,7 +526,7 @@ void snapshot_sends_on_wanted(snapshot_sends *s, const peer_snapshot_wanted *wan
         w->wanted = true;
 }
 
-bool snapshot_sends_view(const snapshot_sends *s, raft_id id, uint64_t *ret_offset, uint64_t *ret_bytes) {
+bool snapshot_sends_view(const struct snapshot_sends *s, raft_id id, uint64_t *ret_offset, uint64_t *ret_bytes) {
         const size_t place = place_of(s, id);
         if (place == SNAPSHOT_SENDS_MAX)
                 return false;
@@ -539,37 +535,34 @@ bool snapshot_sends_view(const snapshot_sends *s, raft_id id, uint64_t *ret_offs
         return true;
 }
 
-rq_err snapshot_sends_new(consensus *c, snapshot_sends **ret_sends) {
-        snapshot_sends *s = calloc(1, sizeof *s);
-        if (s == NULL)
-                return RQ_ENOMEM;
-        s->c = c;
-        rq_random_bytes(&s->session, sizeof s->session);
-        s->session >>= 16; /* another run has other numbers, and there is room to count */
-        *ret_sends = s;
-        return RQ_OK;
-}
-
-void snapshot_sends_open(snapshot_sends *s, log_configurations *take_found, rq_buf *take_members) {
+void snapshot_sends_open(struct snapshot_sends *s, log_configurations *take_found, rq_buf *take_members) {
         s->found = RQ_TAKE(*take_found, (log_configurations) {0});
         s->found_members = RQ_TAKE(*take_members, (rq_buf) {0});
 }
 
-void snapshot_sends_close(snapshot_sends *s) {
+void snapshot_sends_close(struct snapshot_sends *s) {
         log_configurations_done(&s->found);
         rq_buf_done(&s->found_members);
         s->found_until = 0;
         s->store_came = false;
 }
 
-snapshot_sends *snapshot_sends_free(snapshot_sends *s) {
-        if (s == NULL)
-                return NULL;
+rq_err snapshot_sends_init(struct snapshot_sends *s, node_context *node) {
+        s->node = node;
+        rq_random_bytes(&s->session, sizeof s->session);
+        s->session >>= 16; /* another run has other numbers, and there is room to count */
+        return RQ_OK;
+}
+
+static void release(void *arg) {
+        struct snapshot_sends *s = arg;
         snapshot_sends_close(s);
         for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++) {
                 rq_buf_done(&s->sends[i].membership);
                 rq_buf_done(&s->sends[i].state);
         }
-        free(s);
-        return NULL;
 }
+
+const part snapshot_sends_part = {
+        .size = sizeof(struct snapshot_sends), .step = step, .deadline_us = next_deadline_us, .done = release,
+};

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "node/backups.h"
+#include "cluster/backups.h"
 
 #define SECOND UINT64_C(1000000)
 #define HOUR   (3600 * SECOND)
@@ -14,8 +14,8 @@
 static const backups_word hourly = { .wanted = true, .able = true, .interval_us = HOUR }, nothing;
 
 static int make(void **state) {
-        *state = backups_new();
-        return *state == NULL;
+        *state = calloc(1, backups_part.size);
+        return *state == NULL || backups_init(*state, NULL) < 0;
 }
 
 static int end(void **state) {
@@ -24,7 +24,7 @@ static int end(void **state) {
 }
 
 static void test_another_nodes_setting_counts(void **state) {
-        backups *b = *state;
+        struct backups *b = *state;
         assert_false(backups_expected(b, SECOND));
         assert_int_equal(backups_late_us(b, 100 * HOUR), 0); /* nobody wants any */
         backups_take(b, 7, &hourly, SECOND);
@@ -44,7 +44,7 @@ static void test_another_nodes_setting_counts(void **state) {
 }
 
 static void test_the_longest_interval(void **state) {
-        backups *b = *state;
+        struct backups *b = *state;
         const backups_word daily = { .wanted = true, .able = true, .interval_us = 24 * HOUR };
         b->own = hourly;
         backups_take(b, 7, &daily, SECOND);
@@ -59,7 +59,7 @@ static void test_the_longest_interval(void **state) {
 
 /* rq-backup has ended, or can't start: the backups are wanted nevertheless. */
 static void test_who_says_no_interval(void **state) {
-        backups *b = *state;
+        struct backups *b = *state;
         const backups_word away = { .wanted = true };
         backups_take(b, 7, &hourly, SECOND);
         assert_true(backups_expected(b, SECOND));
@@ -71,7 +71,7 @@ static void test_who_says_no_interval(void **state) {
 }
 
 static void test_an_interval_that_nobody_knows(void **state) {
-        backups *b = *state;
+        struct backups *b = *state;
         b->own.wanted = true;
         assert_true(backups_expected(b, 0));
         assert_int_equal(backups_late_us(b, 20 * HOUR), 0);
@@ -80,7 +80,7 @@ static void test_an_interval_that_nobody_knows(void **state) {
 
 /* A machine that has just started hears of what was before. */
 static void test_before_the_machine_started(void **state) {
-        backups *b = *state;
+        struct backups *b = *state;
         backups_take(b, 7, &hourly, SECOND);
         backups_made(b, -(int64_t) (5 * HOUR));
         assert_true(backups_expected(b, SECOND));
@@ -91,8 +91,8 @@ static void test_before_the_machine_started(void **state) {
  * that may not add up, or the alarm would never come on a slow network. */
 static void test_words_that_take_a_while(void **state) {
         enum { WAY = 400000 };
-        backups *b = *state;
-        backups other = *b;
+        struct backups *b = *state;
+        struct backups other = *b;
         backups_take(b, 7, &hourly, SECOND);
         assert_true(backups_expected(b, SECOND));
         backups_made(b, (int64_t) HOUR);

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "node/clocks.h"
+#include "cluster/clocks.h"
 
 enum { SECOND = 1000000, OWN = 1000 * SECOND, NOW = 50 * SECOND };
 
@@ -22,11 +22,11 @@ static const membership members = { .count = 6, .members = {
 
 static raft_id id_of(size_t number) { return membership_raft_id(&(rq_uuid) { { (uint8_t) (2 * number) } }); }
 
-static void say(clocks *k, size_t from, int64_t ahead_s) {
+static void say(struct clocks *k, size_t from, int64_t ahead_s) {
         clocks_take(k, id_of(from), (uint64_t) (OWN + ahead_s * SECOND), NOW);
 }
 
-static int64_t judged(const clocks *k, uint64_t own_wall_us, uint64_t now_us) {
+static int64_t judged(const struct clocks *k, uint64_t own_wall_us, uint64_t now_us) {
         return clocks_judge(k, &members, own_wall_us, now_us);
 }
 
@@ -43,7 +43,7 @@ static void test_the_median_of_the_others(void **state) {
         };
         (void) state;
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-                clocks k = {0};
+                struct clocks k = {0};
                 for (size_t n = 0; n < cases[i].count; n++)
                         say(&k, n + 1, cases[i].ahead[n]);
                 assert_int_equal(judged(&k, OWN, NOW), cases[i].off * SECOND);
@@ -51,7 +51,7 @@ static void test_the_median_of_the_others(void **state) {
 }
 
 static void test_only_what_was_heard_lately(void **state) {
-        clocks k = {0};
+        struct clocks k = {0};
         (void) state;
         say(&k, 1, 3600);
         say(&k, 2, 3600);
@@ -72,7 +72,7 @@ static void test_only_what_was_heard_lately(void **state) {
 
 /* By a time service, say, right after a start: what the others said before still holds. */
 static void test_our_clock_is_set(void **state) {
-        clocks k = {0};
+        struct clocks k = {0};
         (void) state;
         say(&k, 1, 3600);
         say(&k, 2, 3600);
@@ -85,9 +85,9 @@ static void test_our_clock_is_set(void **state) {
 static void test_fewer_than_two_others_change_nothing(void **state) {
         static const int64_t ahead[] = { 3600, -3600, 10 * 365 * (int64_t) 86400, -(OWN / SECOND) /* 1970 */ };
         (void) state;
-        assert_int_equal(judged(&(clocks) {0}, OWN, NOW), 0);
+        assert_int_equal(judged(&(struct clocks) {0}, OWN, NOW), 0);
         for (size_t i = 0; i < sizeof ahead / sizeof ahead[0]; i++) {
-                clocks k = {0};
+                struct clocks k = {0};
                 say(&k, 1, ahead[i]);
                 assert_int_equal(judged(&k, OWN, NOW), 0);
                 say(&k, 2, 1); /* the third one is right */
@@ -102,7 +102,7 @@ static void test_a_witness_only_confirms_the_other_full_node(void **state) {
         };
         (void) state;
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-                clocks k = {0};
+                struct clocks k = {0};
                 say(&k, WITNESS, cases[i].witness);
                 assert_int_equal(judged(&k, OWN, NOW), 0);
                 say(&k, 1, cases[i].full);
@@ -111,7 +111,7 @@ static void test_a_witness_only_confirms_the_other_full_node(void **state) {
 }
 
 static void test_former_members_and_read_replicas_do_not_count(void **state) {
-        clocks k = {0};
+        struct clocks k = {0};
         (void) state;
         say(&k, FORMER, 3600);
         say(&k, REPLICA, 3600);

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "node/disk_pace.h"
+#include "status/disk_pace.h"
 
 enum { ELECTION_US = 500 * 1000, MINUTE_US = 60 * 1000 * 1000 };
 

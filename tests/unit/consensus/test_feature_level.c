@@ -6,11 +6,12 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "admission/features.h"
 #include "base/cleanup.h"
 #include "catalog.h"
 #include "database_record.h"
 #include "load_chunk.h"
-#include "membership/feature_level.h"
+#include "peer/peer_versions.h"
 #include "log_entry.pb-c.h"
 #include "record.h"
 

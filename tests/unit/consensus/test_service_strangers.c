@@ -20,7 +20,7 @@
 #include "fault_io.h"
 #include "membership/founding.h"
 #include "peer/peer_message.h"
-#include "node/starts.h"
+#include "membership/starts.h"
 
 static const rq_uuid n1 = { .bytes = "first disk 01234" }, n2 = { .bytes = "other disk 01234" },
                      n3 = { .bytes = "third disk 01234" }, database = { .bytes = "the database 123" };

@@ -11,7 +11,8 @@ typedef struct sender {
         cluster *cluster;
         int leader;
         raft_id follower;
-        consensus c;
+        node_context c;
+        struct snapshot_sends *sends;
         log_configurations configurations; /* all that the test has proposed */
         uint32_t open_count, close_count, offer_count;
         uint64_t session;
@@ -29,7 +30,7 @@ bool __wrap_peers_is_up(const peers *p, raft_id to);
 rq_err __wrap_peers_snapshot_connect(peers *p, raft_id to);
 void __wrap_peers_snapshot_disconnect(peers *p, raft_id to);
 rq_err __wrap_peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, const rq_bytes pieces[static 2]);
-void __wrap_consensus_wake(consensus *c);
+void __wrap_node_wake(node_context *c);
 
 uint64_t __wrap_rq_clock_mono_us(void) { return now_us; }
 
@@ -64,7 +65,7 @@ rq_err __wrap_peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *off
         return membership_decode(pieces[0], &s->offered);
 }
 
-void __wrap_consensus_wake(consensus *c) { (void) c; }
+void __wrap_node_wake(node_context *c) { (void) c; }
 
 static int set_up(void **state) {
         sender *s = calloc(1, sizeof *s);
@@ -74,16 +75,19 @@ static int set_up(void **state) {
         s->follower = s->cluster->nodes[(s->leader + 1) % NODES].id;
         s->c.driver = s->cluster->nodes[s->leader].d;
         s->c.raft_id = s->cluster->nodes[s->leader].id;
-        s->c.store = (ipc_connector *) (void *) s;
+        s->c.store.connector = (ipc_connector *) (void *) s;
         s->c.peers = (peers *) (void *) s;
-        assert_int_equal(snapshot_sends_new(&s->c, &s->c.sends), RQ_OK);
+        s->sends = calloc(1, snapshot_sends_part.size);
+        assert_non_null(s->sends);
+        assert_int_equal(snapshot_sends_init(s->sends, &s->c), RQ_OK);
         *state = s;
         return 0;
 }
 
 static int tear_down(void **state) {
         sender *s = *state;
-        (void) snapshot_sends_free(s->c.sends);
+        snapshot_sends_part.done(s->sends);
+        free(s->sends);
         log_configurations_done(&s->configurations);
         cluster_free(s->cluster);
         free(s);
@@ -114,13 +118,13 @@ static void start_with_store_at(sender *s, raft_index applied) {
         log_configurations found = {0};
         rq_buf members = {0};
         assert_int_equal(log_configurations_copy(&s->configurations, &found), RQ_OK);
-        snapshot_sends_open(s->c.sends, &found, &members);
-        snapshot_sends_store_came(s->c.sends, applied);
+        snapshot_sends_open(s->sends, &found, &members);
+        snapshot_sends_store_came(s->sends, applied);
 }
 
 static void follower_asks(sender *s) {
-        snapshot_sends_on_wanted(s->c.sends, &(peer_snapshot_wanted) { .from = s->follower, .to = s->c.raft_id });
-        snapshot_sends_turn(s->c.sends);
+        snapshot_sends_on_wanted(s->sends, &(peer_snapshot_wanted) { .from = s->follower, .to = s->c.raft_id });
+        snapshot_sends_part.step(s->sends);
 }
 
 /* The store responds to the last request with an image, and the connection to the follower is made. */
@@ -135,8 +139,8 @@ static void store_has_image_at(sender *s, raft_index index) {
         head.id = &id;
         const ipc_frame frame = { .type = IPC_SNAPSHOT_HEAD,
                                   .body = rq_bytes_of(packed, rq__snapshot_head__pack(&head, packed)) };
-        assert_int_equal(snapshot_sends_on_head(s->c.sends, &frame), RQ_OK);
-        snapshot_sends_on_link(s->c.sends, s->follower, true);
+        assert_int_equal(snapshot_sends_on_head(s->sends, &frame), RQ_OK);
+        snapshot_sends_on_link(s->sends, s->follower, true);
 }
 
 static void check_offer(const sender *s, raft_index index, raft_index configuration_index, const char *address) {
@@ -163,14 +167,14 @@ static void the_members_of_the_start_are_not_taken_for_later_images(void **state
         start_with_store_at(s, move_first_member(s, "first:4002"));
         const raft_index second = move_first_member(s, "second:4002");
         const raft_index third = move_first_member(s, "third:4002");
-        snapshot_sends_store_gone(s->c.sends);
-        snapshot_sends_store_came(s->c.sends, second + 1);
+        snapshot_sends_store_gone(s->sends);
+        snapshot_sends_store_came(s->sends, second + 1);
         follower_asks(s);
         store_has_image_at(s, second + 1);
         assert_int_equal(s->offer_count, 0);
 
         now_us += RETRY_US;
-        snapshot_sends_turn(s->c.sends);
+        snapshot_sends_part.step(s->sends);
         assert_int_equal(s->open_count, 2);
         assert_int_equal(s->min_index, third);
         store_has_image_at(s, third);
@@ -180,7 +184,7 @@ static void the_members_of_the_start_are_not_taken_for_later_images(void **state
 static void a_database_that_differs_or_is_damaged_is_not_sent(void **state) {
         sender *s = *state;
         const raft_index index = move_first_member(s, "first:4002");
-        bool *const faults[] = { &s->c.store_refuted, &s->c.store_out, &s->c.store_damaged };
+        bool *const faults[] = { &s->c.store.refuted, &s->c.store.out, &s->c.store.damaged };
         start_with_store_at(s, index);
         for (uint32_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
                 follower_asks(s);

@@ -2,7 +2,7 @@
 #include "base/checksum.h"
 #include "fault_io.h"
 #include "own_folder.h"
-#include "node/starts.h"
+#include "membership/starts.h"
 
 #define GOLDEN RQ_SOURCE_DIR "/tests/golden/consensus/"
 

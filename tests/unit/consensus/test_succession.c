@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "fault_io.h"
 #include "membership/left_behind.h"
-#include "node/consensus.h"
+#include "context/context.h"
 #include "own_folder.h"
 
 #define GOLDEN RQ_SOURCE_DIR "/tests/golden/consensus/"
@@ -145,8 +145,11 @@ static void test_a_vote_waits_for_the_others(void **state) {
         enum { ELECTION = 200000 };
         membership members = { .count = 2 };
         rq_buf body = {0};
-        consensus c = { .o = { .io = log_io_kernel(), .dir_fd = dir_fd, .dir_path = "data",
-                               .config.election_us = ELECTION }, .cluster_id = first, .behind = left_behind_new() };
+        node_context c = { .o = { .io = log_io_kernel(), .dir_fd = dir_fd, .dir_path = "data",
+                                  .config.election_us = ELECTION }, .cluster_id = first };
+        struct left_behind *behind = calloc(1, left_behind_part.size);
+        assert_non_null(behind);
+        assert_int_equal(left_behind_init(behind, &c), RQ_OK);
         (void) state;
         for (uint32_t i = 0; i < 2; i++) {
                 member *m = &members.members[i];
@@ -171,15 +174,15 @@ static void test_a_vote_waits_for_the_others(void **state) {
         assert_int_equal(peers_new(&links, &c.peers), RQ_OK);
         (void) usleep(ELECTION);
         const uint64_t from_us = rq_clock_mono_us();
-        left_behind_load(&c);
-        const bool may = left_behind_may_vote(&c);
+        assert_false(left_behind_load(behind, true));
+        const bool may = left_behind_may_vote(behind);
         assert_true(!may || rq_clock_mono_us() - from_us >= ELECTION);
         (void) usleep(ELECTION);
-        assert_true(left_behind_may_vote(&c)); /* nobody is waited for any longer */
+        assert_true(left_behind_may_vote(behind)); /* nobody is waited for any longer */
         c.peers = peers_free(c.peers);
         c.driver = driver_free(c.driver);
         c.o.loop = rq_loop_free(c.o.loop);
-        free(c.behind);
+        free(behind);
         rq_buf_done(&body);
 }
 
