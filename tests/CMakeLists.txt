@@ -73,7 +73,7 @@ set_target_properties(broken PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_
 foreach(service store gateway proxy discovery cdc launch doctor shell)
   rq_unit_tests(${service} ${service} rq_${service}_parts)
 endforeach()
-foreach(folder location objects config upload restore continuous)
+foreach(folder continuous restore location point_in_time chain full time config objects)
   rq_unit_tests(backup/${folder} backup rq_backup_parts)
 endforeach()
 # What takes longest is begun first, so that no core waits for it in the end.

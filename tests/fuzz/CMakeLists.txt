@@ -43,7 +43,7 @@ rq_fuzzer(database_header rq_store_parts)
 # Two files of rq-backup are enough.
 set(backup ${CMAKE_SOURCE_DIR}/services/backup)
 rq_fuzzer(backup_segment rq_base rq_proto PkgConfig::ZSTD)
-target_sources(fuzz_backup_segment PRIVATE ${backup}/continuous/segment_file.c ${backup}/continuous/base_file.c)
+target_sources(fuzz_backup_segment PRIVATE ${backup}/chain/segment_file.c ${backup}/chain/base_file.c)
 target_include_directories(fuzz_backup_segment PRIVATE ${backup})
 set(proxy ${CMAKE_SOURCE_DIR}/services/proxy)
 rq_fuzzer(proxy_hrana rq_hrana)

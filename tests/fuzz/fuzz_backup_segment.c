@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/checksum.h"
-#include "continuous/base_file.h"
-#include "continuous/segment_file.h"
+#include "chain/base_file.h"
+#include "chain/segment_file.h"
 #include "record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

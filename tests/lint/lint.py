@@ -144,6 +144,7 @@ ROOMS = {
     "store": ["status", "snapshots", "change_readers", "replication", "state", "retention", "requests",
               "registry", "read", "database", "branches", "transactions", "apply", "load", "undo_released", "undo", "execute", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
+    "backup": ["push", "continuous", "upload", "restore", "location", "point_in_time", "chain", "full", "node", "time", "config", "objects"],
     "proxy": ["hrana", "relay", "cluster", "upstream", "state", "core"],
     "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "load", "csv", "json",
                 "messages", "core"],
@@ -152,6 +153,7 @@ ROOMS = {
 
 # The service's own files, in the same way.
 FILES = {
+    "backup": ["main", "service"],
     "store": ["main", "service", "dispatch", "watchdog", "databases"],
     "gateway": ["main", "service", "dispatch", "links"],
     "consensus": ["main", "service"],

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "chain/base_file.h"
 #include "consensus.pb-c.h"
-#include "continuous/base_file.h"
 #include "image_stream.h"
 #include "objects/sealed.h"
 

@@ -3,9 +3,9 @@
 #ifndef RQ_BACKUP_BASE_UPLOAD_H
 #define RQ_BACKUP_BASE_UPLOAD_H
 
-#include "continuous/chain_names.h"
-#include "continuous/worker.h"
+#include "chain/chain_names.h"
 #include "ipc/ipc_dealer.h"
+#include "objects/worker.h"
 
 typedef struct base_upload base_upload;
 

@@ -7,18 +7,18 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/json_text.h"
+#include "chain/chain_look.h"
+#include "chain/extension_list.h"
 #include "consensus.pb-c.h"
 #include "continuous/base_upload.h"
-#include "continuous/chain_look.h"
-#include "continuous/extension_list.h"
-#include "continuous/moment_proof.h"
 #include "continuous/retention.h"
 #include "continuous/segment_upload.h"
 #include "ipc/ipc_dealer.h"
 #include "log/log.h"
 #include "log/log_fields.h"
-#include "upload/node_link.h"
-#include "upload/schedule.h"
+#include "node/node_link.h"
+#include "point_in_time/moment_proof.h"
+#include "time/schedule.h"
 
 enum {
         BODY_BYTES      = 512,

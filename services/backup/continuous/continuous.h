@@ -5,9 +5,9 @@
 #ifndef RQ_BACKUP_CONTINUOUS_H
 #define RQ_BACKUP_CONTINUOUS_H
 
+#include "full/stamped.h"
 #include "loop/loop.h"
 #include "objects/object_store.h"
-#include "upload/stamped.h"
 
 typedef struct continuous_options {
         rq_loop *loop;

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
-#include "location/log_order.h"
+#include "time/log_order.h"
 
 typedef struct removal {
         object_store *store;

@@ -4,8 +4,8 @@
 #ifndef RQ_BACKUP_RETENTION_H
 #define RQ_BACKUP_RETENTION_H
 
-#include "continuous/chain_read.h"
-#include "upload/stamped.h"
+#include "chain/chain_read.h"
+#include "full/stamped.h"
 
 /* Takes the dates of base copies in log order, and corrects them. Returns the place of the first that stays. */
 size_t retention_first_kept(const stamped_rule *rule, uint64_t *dates_us, size_t count, retention_time time);

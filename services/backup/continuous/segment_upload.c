@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
-#include "continuous/chain_names.h"
-#include "continuous/segment_file.h"
+#include "chain/chain_names.h"
+#include "chain/segment_file.h"
 #include "objects/sealed.h"
 #include "record.h"
 

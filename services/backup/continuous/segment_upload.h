@@ -3,8 +3,8 @@
 #ifndef RQ_BACKUP_SEGMENT_UPLOAD_H
 #define RQ_BACKUP_SEGMENT_UPLOAD_H
 
-#include "continuous/chain_id.h"
-#include "continuous/worker.h"
+#include "chain/chain_id.h"
+#include "objects/worker.h"
 
 typedef struct segment_upload segment_upload;
 

@@ -4,9 +4,9 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "continuous/chain_contents.h"
-#include "continuous/chain_look.h"
-#include "restore/restore_time.h"
+#include "chain/chain_look.h"
+#include "location/chain_contents.h"
+#include "time/restore_time.h"
 
 #define DAY_US (UINT64_C(24) * 3600 * 1000000)
 

@@ -3,8 +3,8 @@
 #ifndef RQ_BACKUP_CHOICE_H
 #define RQ_BACKUP_CHOICE_H
 
-#include "continuous/moment.h"
 #include "location/inventory.h"
+#include "point_in_time/moment.h"
 
 typedef struct choice_request {
         const char *cluster;  /* a prefix of its ID; NULL: the newest cluster that has data */

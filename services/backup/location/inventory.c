@@ -6,11 +6,11 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
-#include "location/log_order.h"
-#include "restore/archive_file.h"
-#include "restore/restore_time.h"
-#include "upload/kept.h"
-#include "upload/stamped.h"
+#include "full/archive_file.h"
+#include "full/kept.h"
+#include "full/stamped.h"
+#include "time/log_order.h"
+#include "time/restore_time.h"
 
 enum { SECOND_US = 1000000, SAMPLES_MAX = 200 };
 

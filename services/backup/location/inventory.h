@@ -4,8 +4,8 @@
 
 #include <jansson.h>
 
-#include "continuous/chain_read.h"
-#include "restore/fetch.h"
+#include "chain/chain_read.h"
+#include "full/fetch.h"
 
 /* Stands for the cluster of full backups that record none: those of rqlite and rq 0.1, and copied files. */
 #define UNKNOWN_CLUSTER "unknown"

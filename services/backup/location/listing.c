@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "continuous/chain_contents.h"
+#include "location/chain_contents.h"
 #include "location/choice.h"
-#include "restore/restore_time.h"
+#include "time/restore_time.h"
 
 /* --- continuous backups ----------------------------------------------------------------------- */
 

@@ -9,15 +9,15 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "full/archive_file.h"
+#include "full/restored_access.h"
 #include "log/log.h"
 #include "log/log_fields.h"
-#include "restore/archive_file.h"
-#include "restore/settings_entry.h"
 #include "restore/fetch_thread.h"
 #include "restore/load_sender.h"
-#include "restore/restore_time.h"
-#include "restore/restored_access.h"
+#include "restore/settings_entry.h"
 #include "restored_databases.h"
+#include "time/restore_time.h"
 
 enum {
         LOOK_MS       = 100,       /* between two looks at the node */

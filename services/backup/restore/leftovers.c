@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "continuous/folder_maker.h"
+#include "node/folder_maker.h"
 
 enum { TRIES_MAX = 50, PAUSE_MS = 100 };
 

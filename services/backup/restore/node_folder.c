@@ -10,12 +10,12 @@
 #include "base/clock.h"
 #include "base/whole_io.h"
 #include "catalog.h"
-#include "continuous/folder_maker.h"
+#include "full/archive_file.h"
+#include "full/restored_access.h"
 #include "load_chunk.h"
+#include "node/folder_maker.h"
 #include "record.h"
-#include "restore/archive_file.h"
 #include "restore/settings_entry.h"
-#include "restore/restored_access.h"
 
 enum { HEAD_BYTES = 40, END_BYTES = 12 }; /* of what rq-consensus restore is told: membership/restored.h there */
 

@@ -7,8 +7,8 @@
 
 #include "base/cleanup.h"
 #include "base/whole_io.h"
+#include "full/archive_file.h"
 #include "gzip/gzip.h"
-#include "restore/archive_file.h"
 
 enum { CHUNK_BYTES = 16 * 1024 };
 

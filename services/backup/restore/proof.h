@@ -3,7 +3,7 @@
 #ifndef RQ_BACKUP_PROOF_H
 #define RQ_BACKUP_PROOF_H
 
-#include "restore/fetch.h"
+#include "full/fetch.h"
 
 typedef struct proof {
         int64_t at_ms;          /* when it was begun; Unix time */

@@ -7,8 +7,8 @@
 #include <jansson.h>
 
 #include "config/backup_file.h"
+#include "full/content_digest.h"
 #include "loop/loop.h"
-#include "restore/content_digest.h"
 
 typedef struct prover prover;
 

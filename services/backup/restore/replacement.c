@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "continuous/folder_maker.h"
+#include "node/folder_maker.h"
 #include "service/service.h"
 
 static const char *const folders[REPLACED_FOLDERS] = { "store", "consensus" };

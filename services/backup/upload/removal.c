@@ -3,11 +3,11 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
-#include "continuous/worker.h"
+#include "full/stamped.h"
 #include "location/inventory.h"
-#include "location/log_order.h"
 #include "log/log.h"
-#include "upload/stamped.h"
+#include "objects/worker.h"
+#include "time/log_order.h"
 
 struct removal {
         const backup_config *config;

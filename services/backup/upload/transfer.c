@@ -6,15 +6,15 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "full/archive_file.h"
+#include "full/kept.h"
+#include "full/seal.h"
+#include "full/stamped.h"
 #include "gzip/gzip.h"
 #include "location/inventory.h"
 #include "objects/object_store.h"
 #include "objects/sealed.h"
-#include "restore/archive_file.h"
-#include "restore/seal.h"
 #include "upload/byte_pipe.h"
-#include "upload/kept.h"
-#include "upload/stamped.h"
 
 enum { PACKED_BYTES_MAX = 256 * 1024 }; /* of a piece that goes to the store */
 

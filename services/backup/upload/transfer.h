@@ -7,8 +7,8 @@
 
 #include "base/bytes.h"
 #include "config/backup_file.h"
+#include "full/content_digest.h"
 #include "loop/loop.h"
-#include "restore/content_digest.h"
 
 typedef struct transfer transfer;
 

@@ -8,8 +8,8 @@
 
 #include "base/steady_clock.h"
 #include "config/backup_file.h"
+#include "full/content_digest.h"
 #include "loop/loop.h"
-#include "restore/content_digest.h"
 
 typedef struct uploader uploader;
 

@@ -2,8 +2,8 @@
 #ifndef RQ_BACKUP_UPLOADER_STATE_H
 #define RQ_BACKUP_UPLOADER_STATE_H
 
-#include "upload/node_link.h"
-#include "upload/schedule.h"
+#include "node/node_link.h"
+#include "time/schedule.h"
 #include "upload/transfer.h"
 #include "upload/uploader.h"
 

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
-#include "continuous/folder_maker.h"
 #include "location/inventory.h"
+#include "node/folder_maker.h"
 
 enum { NOON_S = 1767268800 }; /* 2026-01-01 12:00:00 */
 
