@@ -1,4 +1,4 @@
-foreach(service consensus store gateway proxy backup discovery cdc launch doctor shell)
+foreach(service consensus store gateway proxy backup discovery cdc launch doctor client rqsql rqctl)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${service}/CMakeLists.txt)
     add_subdirectory(${service})
   endif()

@@ -1,5 +1,5 @@
 /* What POST /db/pages takes and answers: the pages of the database that a copy lacks, or has otherwise. A copy that is
- * brought up to date by them has the same pages as the database (services/shell/control/mirror.c).
+ * brought up to date by them has the same pages as the database (services/rqctl/mirror/mirror.c).
  *
  * The body of a copy that compares all its pages; without a body all pages come:
  *   0 "rqPQ"   4 u32 page size   8 16 bytes: a random key   24 u64 for each page from 1 on: its sum (page_sum())

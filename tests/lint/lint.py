@@ -47,6 +47,7 @@ def includes(path):
 
 # The client protocols use these headers of proto/, which define no message.
 COMMON_MAY_OF_PROTO = {"server": {"error_code.h"}, "hrana": {"arena.h", "error_code.h", "wire.h"}, "json": {"arena.h"}}
+CLIENT_USERS = {"rqsql", "rqctl"}  # the programs that may include services/client
 
 
 def include_direction():
@@ -68,6 +69,8 @@ def include_direction():
             elif top[0] == "proto":
                 check((ROOT / "common" / name).exists() and name.startswith("base/") or (ROOT / "proto" / name).exists()
                       or name.endswith(".pb-c.h"), f"{where}, but proto knows common/base only")
+            elif top[1] in CLIENT_USERS and (ROOT / "services/client" / name.removeprefix("client/")).exists():
+                check(name.startswith("client/") and ".." not in name, f"{where}: name the library's headers as client/DIRECTORY/FILE")
             else:
                 other = [s for s in services - {top[1]} if name.startswith(f"{s}/") or f"/{s}/" in name]
                 check(not other, f"{where}: a service never includes another")
@@ -102,7 +105,7 @@ def core_is_pure():
                 ok = name in CORE_MAY
             else:
                 of_common = (ROOT / "common" / name).exists()
-                ok = name in CORE_MAY_OF_COMMON if of_common else name.split("/")[0] in {"core", "raft"} or "/" not in name
+                ok = name in CORE_MAY_OF_COMMON if of_common else name.removeprefix("client/").split("/")[0] in {"core", "raft"} or "/" not in name
             check(ok, f"{rel(path)}:{line}: core/ may not include {name}")
 
 
@@ -145,6 +148,9 @@ ROOMS = {
               "registry", "read", "database", "branches", "transactions", "apply", "load", "undo_released", "undo", "execute", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
     "backup": ["push", "continuous", "upload", "restore", "location", "point_in_time", "chain", "full", "node", "time", "config", "objects"],
+    "client": ["commands", "fleet", "options", "sql", "session", "io", "show", "core"],
+    "rqsql": ["as_rqlite", "interpreter", "execute", "terminal", "core"],
+    "rqctl": ["bench", "host", "mirror", "history", "archive", "migrate", "databases", "cluster", "setup", "access", "status", "task"],
     "proxy": ["hrana", "relay", "cluster", "upstream", "state", "core"],
     "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "load", "csv", "json",
                 "messages", "core"],
@@ -153,6 +159,9 @@ ROOMS = {
 
 # The service's own files, in the same way.
 FILES = {
+    "client": [],
+    "rqsql": ["main", "options", "words"],
+    "rqctl": ["main"],
     "backup": ["main", "service"],
     "store": ["main", "service", "dispatch", "watchdog", "databases"],
     "gateway": ["main", "service", "dispatch", "links"],
@@ -182,6 +191,17 @@ def rooms_depend_downwards():
             used = ROOT / "services" / service / name
             if used.exists() and room in order:
                 check(used.parent.name in order[order.index(room):], f"{rel(path)}:{line}: {room}/ may not include {name}, which stands above it")
+
+
+TOP_FILES_MAX = 10
+SMALL_TOPS = ("backup", "client", "rqctl", "rqsql")
+
+
+def tops_are_small():
+    """These services keep all but a few sources and headers in subdirectories."""
+    for service in SMALL_TOPS:
+        count = len(list((ROOT / "services" / service).glob("*.[ch]")))
+        check(count <= TOP_FILES_MAX, f"services/{service}: {count} files at its top, and the limit is {TOP_FILES_MAX}: move some into subdirectories")
 
 
 def libraries_have_one_user():
@@ -579,7 +599,7 @@ def error_codes_are_documented() -> None:
 def main():
     for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, consensus_has_parts, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
                  flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
-                 references_resolve, a_fact_stands_once, links_lead_somewhere, pages_that_are_named, python_names, error_codes_are_documented, openapi_is_the_api):
+                 tops_are_small, references_resolve, a_fact_stands_once, links_lead_somewhere, pages_that_are_named, python_names, error_codes_are_documented, openapi_is_the_api):
         rule()
     for text in problems:
         print(text)

@@ -65,7 +65,7 @@ def check_shell(t, build):
     with open(os.path.join(build, "man", "rqsql.1")) as f:
         page = f.read()
     t.check(wanted == {name for line in re.findall(r"^\.It (Fl .*)", page, re.M) for name in re.findall(r" -([a-z][a-z-]+)", line)}, "rqsql.1 has the flags of --help")
-    for command in re.findall(r"^ +\{ \"([a-z]+)\", \"", open(os.path.join(root, "services/shell/commands.c")).read(), re.M):
+    for command in re.findall(r"^ +\{ \"([a-z]+)\", \"", open(os.path.join(root, "services/rqsql/interpreter/commands.c")).read(), re.M):
         t.check(re.search(r"\.%s\b" % command, page), "rqsql.1 has the command .%s" % command)
     for name in ("rqsql.bash", "_rqsql"):
         with open(os.path.join(root, "packaging/completion", name)) as f:

@@ -1,0 +1,41 @@
+/* Where a statement ends in text that comes line by line. Knows strings, comments and triggers, and no more of SQL. */
+#ifndef RQ_CLIENT_CORE_STATEMENTS_H
+#define RQ_CLIENT_CORE_STATEMENTS_H
+
+#include <stdbool.h>
+
+#include "base/bytes.h"
+
+typedef struct statement_scan {
+        size_t at;    /* looked at so far */
+        char inside;  /* the quote or comment that is open, as sql_lexeme.open; 0: none */
+        bool begun;   /* there is more than blanks and comments */
+        int trigger;  /* how much of CREATE TRIGGER ... ; END has come */
+} statement_scan;
+
+/* Looks for the end of the statement at the start of text, which has whole lines (or the last one) and grew since the
+ * last call. Returns the size of the statement with its semicolon, and begins anew; 0: more must come. */
+size_t statement_end(statement_scan *scan, rq_bytes text);
+
+typedef enum statement_kind { STATEMENT_EMPTY, STATEMENT_BEGIN, STATEMENT_COMMIT, STATEMENT_ROLLBACK, STATEMENT_SCHEMA,
+                              STATEMENT_OTHER } statement_kind;
+
+/* What its first words say. STATEMENT_ROLLBACK: of all, not to a savepoint. STATEMENT_SCHEMA: CREATE, ALTER or DROP. */
+statement_kind statement_kind_of(rq_bytes text);
+
+/* Whether it is a pragma about how SQLite writes its files, which a node decides itself. */
+bool statement_tunes(rq_bytes text);
+
+/* Whether it is an INSERT or REPLACE. */
+bool statement_adds_rows(rq_bytes text);
+
+/* Whether it is a DROP TABLE. *name gets the name of the table, without quotes. False also without memory. */
+bool statement_drops_table(rq_bytes text, rq_buf *name);
+
+/* Whether it is a well-formed PRAGMA. The buffers get its name and its value, if any, without quotes. */
+bool statement_read_pragma(rq_bytes text, rq_buf *name, rq_buf *value);
+
+/* Whether it may change anything, as far as its words tell. */
+bool statement_may_write(rq_bytes text);
+
+#endif

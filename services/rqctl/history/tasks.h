@@ -1,0 +1,16 @@
+/* The tasks that manage history, and undo writes. */
+#ifndef RQ_RQCTL_HISTORY_TASKS_H
+#define RQ_RQCTL_HISTORY_TASKS_H
+
+#include "task/control.h"
+
+/* history.c */
+void control_history_on(control *c, int count, char **words);
+void control_history_off(control *c, int count, char **words);
+void control_history_forget(control *c, int count, char **words);
+
+/* undo.c */
+void control_history(control *c, int count, char **words);
+void control_undo(control *c, int count, char **words);
+
+#endif

@@ -1,0 +1,314 @@
+/* The request is plain SQL, so every check is atomic with the file, and needs nothing of the node.
+ *
+ * SQLite has RAISE only in triggers. An assertion is therefore a SELECT that passes an invalid path to json_extract()
+ * for each offending row. The error quotes that path, which names the table. */
+#include "migrate/migration_script.h"
+
+#include <fnmatch.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/cleanup.h"
+#include "base/json_text.h"
+#include "base/sql_scan.h"
+#include "base/utf8.h"
+#include "client/core/statements.h"
+#include "client/show/value.h"
+
+#define ASSERTION_MARK "rq assertion: "
+#define FAIL_WITH(table) "SELECT json_extract('{}', '" ASSERTION_MARK "' || " table ") "
+
+typedef struct builder {
+        migration_script *script;
+        size_t offset;         /* of the current statement, or of the problem */
+        size_t begin_offset;   /* of the file's open BEGIN, or SIZE_MAX */
+        bool enforces, defers; /* foreign keys, at the current statement */
+        bool has_renamed;
+        rq_buf dropped;        /* since then: the names, as literals that each follow a comma */
+        size_t dropped_offset; /* of the last of these statements */
+        rq_err error;
+} builder;
+
+static void add(builder *b, step_kind kind, rq_bytes sql) {
+        rq_buf *body = &b->script->body;
+        const migration_step step = { .kind = kind, .offset = b->offset };
+        if (b->error < 0)
+                return;
+        body->size -= body->size > 0; /* the closing bracket */
+        b->error = rq_buf_append_text(body, body->size > 0 ? "," : "[") ?: json_text_append(body, sql)
+                           ?: rq_buf_append_text(body, "]") ?: rq_buf_append(&b->script->steps, &step, sizeof step);
+}
+
+__attribute__((format(printf, 3, 4))) static void add_sql(builder *b, step_kind kind, const char *format, ...) {
+        char *sql = NULL;
+        va_list args;
+        va_start(args, format);
+        const int size = vasprintf(&sql, format, args);
+        va_end(args);
+        if (size < 0) {
+                b->error = RQ_ENOMEM;
+                return;
+        }
+        add(b, kind, rq_bytes_text(sql));
+        free(sql);
+}
+
+/* Returns a string literal that lives in the buffer. */
+static const char *quote(builder *b, rq_bytes text, rq_buf *literal) {
+        b->error = b->error ?: value_append_quoted(literal, text, '\'') ?: rq_buf_append(literal, "", 1);
+        return b->error < 0 ? "" : (const char *) literal->data;
+}
+
+static void set_foreign_keys(builder *b, bool on) {
+        add_sql(b, STEP_OWN, "PRAGMA foreign_keys = %s", on ? "ON" : "OFF");
+        b->enforces = on;
+}
+
+static void add_position_check(builder *b, const migration_record *record) {
+        if (record->position == 1)
+                add_sql(b, STEP_OWN, "CREATE TABLE IF NOT EXISTS rq_migrations(id INTEGER PRIMARY KEY, version TEXT "
+                        "NOT NULL, name TEXT NOT NULL, sha256 TEXT NOT NULL, applied_at TEXT NOT NULL)");
+        add_sql(b, STEP_IS_NEXT, FAIL_WITH("n") "FROM (SELECT count(*) AS n FROM main.rq_migrations) WHERE n <> %zu",
+                record->position - 1);
+}
+
+static void add_record(builder *b, const migration_record *record) {
+        RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
+        add_sql(b, STEP_OWN, "INSERT INTO main.rq_migrations(version, name, sha256, applied_at) VALUES('%s', %s, '%s', "
+                "strftime('%%Y-%%m-%%dT%%H:%%M:%%SZ'))", record->version, quote(b, rq_bytes_text(record->name), &name),
+                record->sha256);
+}
+
+/* Tries the DROP TABLE without foreign key actions. The orphans are then the rows that the actions would change. */
+static void add_drop_check(builder *b, rq_bytes sql, rq_bytes table) {
+        RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
+        add_sql(b, STEP_OWN, "SAVEPOINT rq_drop");
+        /* foreign_keys cannot change while violations are deferred. This forgets them until the ROLLBACK TO. */
+        add_sql(b, STEP_OWN, "PRAGMA defer_foreign_keys = ON");
+        add_sql(b, STEP_OWN, "PRAGMA defer_foreign_keys = OFF");
+        set_foreign_keys(b, false);
+        add(b, STEP_OF_FILE, sql);
+        set_foreign_keys(b, true);
+        add_sql(b, STEP_NO_CHILDREN,
+                "WITH child AS MATERIALIZED (SELECT DISTINCT t.name, k.id FROM main.sqlite_schema AS t, "
+                "pragma_foreign_key_list(t.name, 'main') AS k WHERE t.type = 'table' AND k.\"table\" = %s COLLATE "
+                "NOCASE AND k.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')) " FAIL_WITH("child.name")
+                "FROM child CROSS JOIN pragma_foreign_key_check(child.name, 'main') AS v WHERE v.fkid = child.id",
+                quote(b, table, &name));
+        add_sql(b, STEP_OWN, "ROLLBACK TO rq_drop");
+        add_sql(b, STEP_OWN, "RELEASE rq_drop");
+        if (b->defers)
+                add_sql(b, STEP_OWN, "PRAGMA defer_foreign_keys = ON");
+}
+
+/* A rebuild that renames the old table first takes its children's foreign keys along, and then drops their parent. */
+static void add_dangling_check(builder *b) {
+        b->offset = b->dropped_offset;
+        if (b->dropped.size > 0)
+                add_sql(b, STEP_NO_DANGLING,
+                        FAIL_WITH("t.name") "FROM main.sqlite_schema AS t, pragma_foreign_key_list(t.name, 'main') AS "
+                        "k WHERE t.type = 'table' AND k.\"table\" COLLATE NOCASE IN (%s) AND k.\"table\" COLLATE "
+                        "NOCASE NOT IN (SELECT name FROM main.sqlite_schema)", (const char *) b->dropped.data + 1);
+        rq_buf_done(&b->dropped);
+        b->offset = SIZE_MAX;
+}
+
+/* Whether a short text matches a shell pattern, ignoring case. */
+static bool matches(rq_bytes text, const char *pattern) {
+        char copy[512];
+        if (text.size == 0 || text.size >= sizeof copy)
+                return false;
+        (void) snprintf(copy, sizeof copy, "%.*s", (int) text.size, (const char *) text.data);
+        return fnmatch(pattern, copy, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+}
+
+static const char *add_pragma(builder *b, rq_bytes sql) {
+        RQ_CLEANUP(rq_buf_done) rq_buf name = {0}, value = {0}, literal = {0};
+        if (!statement_read_pragma(sql, &name, &value))
+                return "invalid PRAGMA. Write PRAGMA name = value, and end it with a semicolon";
+        if (sql_word_is(rq_buf_bytes(&name), "foreign_key_check")) {
+                add_sql(b, STEP_NO_VIOLATIONS, FAIL_WITH("\"table\"") "FROM pragma_foreign_key_check(%s)",
+                        value.size > 0 ? quote(b, rq_buf_bytes(&value), &literal) : "");
+        } else if (matches(rq_buf_bytes(&name), "?(defer_)foreign_keys") && value.size > 0) {
+                const bool on = matches(rq_buf_bytes(&value), "@(on|true|yes|1)");
+                if (!on && !matches(rq_buf_bytes(&value), "@(off|false|no|0)"))
+                        return "this PRAGMA takes ON or OFF";
+                *(sql_word_is(rq_buf_bytes(&name), "foreign_keys") ? &b->enforces : &b->defers) = on;
+                add(b, STEP_OF_FILE, sql);
+        } else if (sql_word_is(rq_buf_bytes(&name), "query_only")) {
+                return "a migration cannot contain PRAGMA query_only. Remove it";
+        } else if (!matches(rq_buf_bytes(&name), "@(journal_mode|locking_mode|encoding)")) {
+                add(b, STEP_OF_FILE, sql);
+        }
+        return NULL;
+}
+
+/* A BEGIN or COMMIT that lacks its semicolon must not absorb the next statement. */
+static const char *absorb(builder *b, rq_bytes sql, bool begins) {
+        size_t at = sql_scan_skip_word(sql, 0);
+        while ((at = sql_scan_skip_space(sql, at)) < sql.size && sql.data[at] != ';') {
+                const rq_bytes word = rq_bytes_of(sql.data + at, sql_scan_skip_word(sql, at) - at);
+                if (!matches(word, "@(deferred|immediate|exclusive|concurrent|transaction)"))
+                        return "unexpected text after BEGIN or COMMIT. Is a semicolon missing?";
+                at += word.size;
+        }
+        b->begin_offset = begins ? b->offset : SIZE_MAX;
+        return NULL;
+}
+
+static const char *add_statement(builder *b, rq_bytes sql) {
+        RQ_CLEANUP(rq_buf_done) rq_buf table = {0}, name = {0};
+        const rq_bytes word = rq_bytes_of(sql.data, sql_scan_skip_word(sql, 0));
+        switch (statement_kind_of(sql)) {
+        case STATEMENT_EMPTY: return NULL;
+        case STATEMENT_BEGIN: return absorb(b, sql, true);
+        case STATEMENT_COMMIT: return absorb(b, sql, false);
+        case STATEMENT_ROLLBACK: return "a migration cannot contain ROLLBACK. Use a savepoint, or --dry-run";
+        default: break;
+        }
+        if (sql.data[0] == '.' || sql.data[0] == '\\')
+                return "a migration cannot contain shell commands, only SQL";
+        if (sql_word_is(word, "vacuum"))
+                return "VACUUM cannot run in a migration's transaction. Use rqsql --databases PATTERN --write VACUUM";
+        if (sql_word_is(word, "pragma"))
+                return add_pragma(b, sql);
+        const bool drops = statement_drops_table(sql, &table);
+        b->has_renamed |= sql_word_is(word, "alter") && matches(sql, "*rename+([[:space:]])to*");
+        if (drops && b->has_renamed) {
+                const char *literal = quote(b, rq_buf_bytes(&table), &name);
+                b->error = b->error ?: rq_buf_printf(&b->dropped, ",%s", literal);
+                b->dropped_offset = b->offset;
+        }
+        if (drops && b->enforces)
+                add_drop_check(b, sql, rq_buf_bytes(&table));
+        add(b, STEP_OF_FILE, sql);
+        return NULL;
+}
+
+/* Concatenating files leaves byte order marks between statements, which SQLite takes for blanks. */
+static size_t skip_to_statement(rq_bytes text, size_t at) {
+        while ((at = sql_scan_skip_space(text, at)) + 3 <= text.size && memcmp(text.data + at, "\xEF\xBB\xBF", 3) == 0)
+                at += 3;
+        return at;
+}
+
+static const char *add_statements(builder *b, rq_bytes text) {
+        for (size_t at = 0; (at = skip_to_statement(text, at)) < text.size;) {
+                rq_bytes sql = rq_bytes_of(text.data + at, text.size - at);
+                sql.size = statement_end(&(statement_scan) {0}, sql) ?: sql.size;
+                b->offset = at;
+                const char *problem = add_statement(b, sql);
+                if (problem != NULL)
+                        return problem;
+                at += sql.size;
+        }
+        b->offset = b->begin_offset;
+        return b->begin_offset != SIZE_MAX ? "this BEGIN has no COMMIT. Is the file complete?" : NULL;
+}
+
+typedef enum marker { MARKER_NONE, MARKER_UP, MARKER_DOWN, MARKER_MAYBE_DOWN, MARKER_VARIABLES } marker;
+
+/* Recognizes the comments of goose, sql-migrate, dbmate, Play, MyBatis, tern, and several tools for Node.js. */
+static marker marker_of(rq_bytes comment) {
+        static const struct { const char *pattern; marker marker; } markers[] = {
+                { "@(+gooseup|+migrateup*|migrate:up*|!ups|up|upmigration)", MARKER_UP },
+                { "@(+goosedown*|+migratedown*|migrate:down*|!downs|//@undo|createabove/dropbelow)", MARKER_DOWN },
+                { "@(down|downmigration)", MARKER_MAYBE_DOWN },
+                { "+gooseenvsubon", MARKER_VARIABLES },
+        };
+        uint8_t words[64];
+        size_t size = 0;
+        for (size_t i = 0; i < comment.size && size < sizeof words; i++)
+                if (comment.data[i] != '-' && !sql_scan_is_space(comment.data[i]))
+                        words[size++] = comment.data[i];
+        for (size_t i = 0; i < sizeof markers / sizeof markers[0]; i++)
+                if (matches(rq_bytes_of(words, size), markers[i].pattern))
+                        return markers[i].marker;
+        return MARKER_NONE;
+}
+
+/* Cuts off the section that reverts the migration. A marker has a line of its own. */
+static const char *cut_down_section(builder *b, rq_bytes *text) {
+        size_t end = text->size;
+        bool has_up = false, begins_line = true;
+        for (b->offset = 0; b->offset < text->size;) {
+                const sql_lexeme lexeme = sql_scan(*text, b->offset);
+                const marker m = lexeme.kind == SQL_LEXEME_COMMENT && begins_line
+                                         ? marker_of(rq_bytes_of(text->data + b->offset, lexeme.end - b->offset))
+                                         : MARKER_NONE;
+                const bool is_down = end < text->size;
+                if (!is_down && lexeme.open != 0 && lexeme.open != '\n')
+                        return "this quote or comment is never closed";
+                if (!is_down && m == MARKER_VARIABLES)
+                        return "environment variables are not substituted. Put their values in the file";
+                if (!is_down && m == MARKER_MAYBE_DOWN && !has_up)
+                        return "this comment may begin a down section. If it does, write -- migrate:down; otherwise "
+                               "reword it";
+                if (is_down && m == MARKER_UP)
+                        return "an up section must come before the down section";
+                if (!is_down && (m == MARKER_DOWN || m == MARKER_MAYBE_DOWN))
+                        end = b->offset;
+                has_up |= m == MARKER_UP;
+                begins_line = text->data[lexeme.end - 1] == '\n' || (begins_line && lexeme.kind == SQL_LEXEME_BLANK);
+                b->offset = lexeme.end;
+        }
+        text->size = end;
+        return NULL;
+}
+
+static const char *check_encoding(builder *b, rq_bytes text) {
+        b->offset = utf8_valid_prefix(text);
+        if (b->offset < text.size)
+                return "the text is not UTF-8. Convert the file with iconv";
+        if (memchr(text.data, '\r', text.size) != NULL && memchr(text.data, '\n', text.size) == NULL)
+                return "its lines end in CR, which does not end a comment. Use LF or CRLF";
+        return NULL;
+}
+
+const char *migration_script_build(migration_script *script, const migration_record *record, rq_bytes text,
+                                   bool enforces, size_t *line) {
+        builder b = { .script = script, .offset = SIZE_MAX, .begin_offset = SIZE_MAX };
+        /* Also exempts the file from a guard against cascades (docs/decisions/0300). */
+        set_foreign_keys(&b, enforces);
+        add_position_check(&b, record);
+        const char *problem = check_encoding(&b, text) ?: cut_down_section(&b, &text) ?: add_statements(&b, text);
+        *line = migration_line_at(text, b.offset);
+        add_dangling_check(&b);
+        add_record(&b, record);
+        return b.error < 0 ? rq_err_text(b.error) : problem;
+}
+
+rq_err migration_script_record(migration_script *script, const migration_record *record) {
+        builder b = { .script = script, .offset = SIZE_MAX };
+        add_position_check(&b, record);
+        add_record(&b, record);
+        return b.error;
+}
+
+void migration_script_done(migration_script *script) {
+        rq_buf_done(&script->body);
+        rq_buf_done(&script->steps);
+}
+
+migration_step migration_script_step(const migration_script *script, size_t index) {
+        migration_step step = { .kind = STEP_OWN, .offset = SIZE_MAX };
+        if (index < script->steps.size / sizeof step)
+                memcpy(&step, script->steps.data + index * sizeof step, sizeof step);
+        return step;
+}
+
+bool migration_assertion_failed(migration_step step, rq_bytes error, rq_bytes *ret_table) {
+        const uint8_t *mark = memmem(error.data, error.size, ASSERTION_MARK, strlen(ASSERTION_MARK));
+        if (step.kind < STEP_IS_NEXT || mark == NULL)
+                return false;
+        const uint8_t *table = mark + strlen(ASSERTION_MARK), *end = error.data + error.size;
+        *ret_table = rq_bytes_of(table, (size_t) (end - table) - (end[-1] == '\''));
+        return true;
+}
+
+size_t migration_line_at(rq_bytes text, size_t offset) {
+        size_t line = 1;
+        for (size_t i = 0; i < offset && i + 1 < text.size; i++)
+                line += text.data[i] == '\n';
+        return line;
+}

@@ -1,0 +1,64 @@
+/* How far a mirror's file is, for whoever reads from it. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "mirror/mirror_state.h"
+#include "mirror/tasks.h"
+#include "task/control.h"
+
+enum { LOOK_MS = 2, PATIENCE_MS = 30 * 1000 };
+
+static bool read_state(control *c, const char *path, mirror_state *state, bool *ret_current) {
+        if (mirror_state_read(path, state, ret_current))
+                return true;
+        session_error(&c->s, "%s: not a file created by rqctl mirror", path);
+        return false;
+}
+
+void control_mirror_wait(control *c, int count, char **words) {
+        const char *path = words[1];
+        const uint64_t until_us = rq_clock_mono_us() +
+                                  UINT64_C(1000) * (uint64_t) (c->s.http.timeout_ms > 0 ? c->s.http.timeout_ms
+                                                                                         : PATIENCE_MS);
+        mirror_state state;
+        bool current;
+        char *end;
+        errno = 0;
+        const uint64_t index = strtoull(words[2], &end, 10);
+        (void) count;
+        if (errno != 0 || end == words[2] || *end != '\0') {
+                session_error(&c->s, "%s: expected an index, such as raft_index in the response to a write", words[2]);
+                return;
+        }
+        while (read_state(c, path, &state, &current)) {
+                if (current && state.index >= index) {
+                        control_done(c, "%s has index %" PRIu64 ".", path, state.index);
+                        return;
+                }
+                if (http_cancelled || rq_clock_mono_us() >= until_us) {
+                        session_error(&c->s, "%s is at index %" PRIu64 ": is rqctl mirror running?", path, state.index);
+                        return;
+                }
+                (void) nanosleep(&(struct timespec) { .tv_nsec = LOOK_MS * 1000000L }, NULL);
+        }
+}
+
+void control_mirror_status(control *c, int count, char **words) {
+        mirror_state state;
+        bool current;
+        (void) count;
+        if (!read_state(c, words[1], &state, &current))
+                return;
+        const bool runs = mirror_state_is_kept(words[1]);
+        if (c->s.style.form == ROWS_JSON)
+                (void) fprintf(c->s.out, "{\"index\":%" PRIu64 ",\"running\":%s,\"database\":\"%s\"}\n", state.index,
+                               runs ? "true" : "false", state.database);
+        else
+                control_done(c, "%s is at index %" PRIu64 ", and %s.", words[1], state.index,
+                             runs      ? "rqctl mirror keeps it up to date, unless its log reports a problem"
+                             : current ? "nothing keeps it up to date: rqctl mirror is not running"
+                                       : "may be older: the machine has restarted, and rqctl mirror is not running");
+}

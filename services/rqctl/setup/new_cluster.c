@@ -1,0 +1,345 @@
+/* rqctl init: configuration and certificates for a new cluster, a folder for each node; and rqctl node add: the same
+ * for one more node. If all addresses are on this machine, rqd runs the nodes from these folders; else a script in each
+ * of them sets up the machine with the package. */
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/json_text.h"
+#include "setup/new_cluster.h"
+#include "setup/ssh.h"
+#include "setup/tasks.h"
+#include "task/control.h"
+
+static void new_cluster_done(new_cluster *k) {
+        k->nodes_ca = authority_free(k->nodes_ca);
+        k->clients_ca = authority_free(k->clients_ca);
+        member_settings_done(&k->settings);
+        rq_buf_done(&k->urls);
+        rq_closep(&k->folder_fd);
+        free(k->folder);
+        free(k->join);
+}
+
+static bool is_plain(const char *name) {
+        for (const char *c = name; *c != '\0'; c++)
+                if (!isalnum((unsigned char) *c) && strchr("-_.", *c) == NULL)
+                        return false;
+        return name[0] != '\0' && name[0] != '.';
+}
+
+/* NODE=ADDRESS, NODE=ADDRESS:PORT, NODE=[IPv6]:PORT. */
+static bool read_node(const char *word, new_node *ret_node) {
+        uint8_t address[16];
+        char *end;
+        new_node n = { .port = HTTP_PORT };
+        const char *host = strchr(word, '=');
+        if (host == NULL || (size_t) (host - word) >= sizeof n.id || strlen(host) >= sizeof n.host)
+                return false;
+        (void) snprintf(n.id, sizeof n.id, "%.*s", (int) (host - word), word);
+        host++;
+        const char *colon = strrchr(host, ':');
+        const bool bracket = host[0] == '[',
+                   has_port = colon != NULL && (bracket ? colon[-1] == ']' : colon == strchr(host, ':'));
+        const size_t size = has_port ? (size_t) (colon - host) : strlen(host);
+        if (has_port) {
+                n.port = (unsigned) strtoul(colon + 1, &end, 10);
+                if (*end != '\0' || n.port == 0 || n.port >= 65535)
+                        return false;
+        }
+        (void) snprintf(n.host, sizeof n.host, "%.*s", (int) size - (bracket ? 2 : 0), host + (bracket ? 1 : 0));
+        n.is_address = inet_pton(AF_INET, n.host, address) == 1 || inet_pton(AF_INET6, n.host, address) == 1;
+        *ret_node = n;
+        return is_plain(n.id) && (n.is_address || is_plain(n.host));
+}
+
+/* --- files --------------------------------------------------------------------------- */
+
+static bool write_configuration(const new_cluster *k, const new_node *n, int fd) {
+        char text[HOST_BYTES + 16], own[HOST_BYTES + 16];
+        FILE *f = cluster_file_create(k->s, fd, "rq.conf", 0644);
+        if (f == NULL)
+                return false;
+        (void) fprintf(f, "# Node %s of a new cluster. rqd(8) describes each line.\nnode-id = %s\n", n->id,
+                       n->id);
+        if (n->is_address || k->here)
+                (void) fprintf(f, "http-addr = %s\nraft-addr = %s\n", node_address(n, n->port, text),
+                               node_address(n, n->port + 1, own));
+        else /* a name may stand for an address that this machine sees as another one */
+                (void) fprintf(f, "http-addr = :%u\nhttp-adv-addr = %s\nraft-addr = :%u\nraft-adv-addr = %s\n",
+                               n->port, node_address(n, n->port, text), n->port + 1, node_address(n, n->port + 1, own));
+        if (k->join != NULL) {
+                (void) fprintf(f, "join = %s\n", k->join);
+        } else if (k->count > 1) {
+                (void) fprintf(f, "bootstrap-expect = %d\njoin = ", k->count);
+                for (int i = 0; i < k->count; i++)
+                        (void) fprintf(f, "%s%s", i > 0 ? "," : "",
+                                       node_address(&k->nodes[i], k->nodes[i].port + 1, text));
+                (void) fputc('\n', f);
+        }
+        RQ_CLEANUP(rq_freep) char *folder = NULL;
+        if (asprintf(&folder, "%s/%s", k->folder, n->id) < 0)
+                folder = NULL;
+        const char *consensus = k->here ? folder : "/etc/rq/credentials/consensus",
+                   *gateway = k->here ? folder : "/etc/rq/credentials/gateway";
+        (void) fprintf(f,
+                       "node-cert = %s/node.pem\nnode-key = %s/node-key.pem\nnode-ca-cert = %s/nodes-ca.pem\n"
+                       "node-verify-client = true\nnode-verify-common-name = rq-node\n"
+                       "http-cert = %s/http-cert.pem\nhttp-key = %s/http-key.pem\n",
+                       consensus, consensus, consensus, gateway, gateway);
+        if (k->secure && k->join == NULL)
+                (void) fprintf(f, "auth = %s/users.json\njoin-as = " JOIN_USER "\n", k->here ? k->folder : gateway);
+        (void) fprintf(f, "%.*s", (int) k->settings.lines.size, (const char *) k->settings.lines.data);
+        return cluster_file_close(k->s, "rq.conf", f);
+}
+
+static bool certify(const new_cluster *k, const new_node *n, int fd) {
+        char subjects[2 * HOST_BYTES];
+        (void) snprintf(subjects, sizeof subjects, "%s:%s,DNS:localhost,IP:127.0.0.1,IP:::1",
+                        n->is_address ? "IP" : "DNS", n->host);
+        rq_err r = authority_certify(k->nodes_ca, fd, "rq-node", subjects, "node.pem", "node-key.pem");
+        if (r == RQ_OK)
+                r = authority_certify(k->clients_ca, fd, n->id, subjects, "http-cert.pem", "http-key.pem");
+        if (r < 0)
+                session_error(k->s, "the certificates of %s: %s", n->id, rq_err_text(r));
+        return r == RQ_OK;
+}
+
+static bool write_node(new_cluster *k, const new_node *n) {
+        if (mkdirat(k->folder_fd, n->id, 0700) < 0) {
+                session_error(k->s, "%s/%s: %s%s", k->folder, n->id, strerror(errno),
+                              errno == EEXIST ? ". Choose another name, or delete it to replace that node. For new "
+                                                "certificates, run rqctl certificates renew" : "");
+                return false;
+        }
+        RQ_CLEANUP(rq_closep) int fd = openat(k->folder_fd, n->id, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (k->like[0] != '\0' && member_settings_read(k->like, fd, k->here, &k->settings) < 0) {
+                session_error(k->s, "cannot read %s/rq.conf", k->like);
+                return false;
+        }
+        return write_configuration(k, n, fd) && certify(k, n, fd) &&
+               cluster_file_copy(k->s, k->folder_fd, "nodes-ca.pem", fd, 0644) &&
+               (!k->secure || secure_cluster_write_node(k, fd)) && (k->here || install_script_write(k, n, fd));
+}
+
+/* A command of what comes next: a line, or for programs an element of an array. */
+__attribute__((format(printf, 2, 3))) static void say_command(const new_cluster *k, const char *format, ...) {
+        RQ_CLEANUP(rq_freep) char *line = NULL;
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        va_list args;
+        va_start(args, format);
+        if (vasprintf(&line, format, args) < 0)
+                line = NULL;
+        va_end(args);
+        if (line == NULL || (k->s->style.form == ROWS_JSON && json_text_append(&text, rq_bytes_text(line)) < 0))
+                session_error(k->s, "out of memory");
+        else if (k->s->style.form == ROWS_JSON)
+                (void) fprintf(k->s->out, "%.*s", (int) text.size, (const char *) text.data);
+        else
+                (void) fprintf(k->s->out, "%s\n", line);
+}
+
+/* The commands that start or install the nodes one by one. */
+static void say_nodes(const new_cluster *k, const char *folder) {
+        for (int i = 0; i < k->count; i++) {
+                const new_node *n = &k->nodes[i];
+                if (k->here)
+                        say_command(k, "rqd -config %s/%s/rq.conf %s/%s/data &", folder, n->id, folder, n->id);
+                else
+                        say_command(k, strchr(n->host, ':') != NULL
+                                               ? "scp -r %s/%s 'root@[%s]:' && ssh root@%s sh %s/install.sh"
+                                               : "scp -r %s/%s root@%s: && ssh root@%s sh %s/install.sh",
+                                    folder, n->id, n->host, n->host, n->id);
+                (void) fputs(k->s->style.form == ROWS_JSON ? "," : "", k->s->out);
+        }
+}
+
+static void say_secure_steps(const new_cluster *k, const char *folder, bool is_new) {
+        const bool json = k->s->style.form == ROWS_JSON,
+                   is_found = strcmp(folder, PROFILE_DEFAULT_DIR) == 0 && getenv("RQSQL_PROFILE") == NULL &&
+                              getenv("RQLITE_HOST") == NULL;
+        const char *option = is_found ? "" : " --dir ", *value = is_found ? "" : folder;
+        if (!is_new) {
+                say_command(k, "rqctl%s%s install %s", option, value, k->nodes[0].id);
+                return;
+        }
+        say_command(k, "rqctl%s%s install", option, value);
+        (void) fputs(json ? "," : "", k->s->out);
+        say_command(k, "rqctl%s%s database create NAME --owner NAME", option, value);
+        if (json)
+                return;
+        (void) fprintf(k->s->out, "\nThe password of the user admin is in %s/" ADMIN_PASSWORD_FILE ".\n%s"
+                       "To connect as admin from any directory: export RQSQL_PROFILE=%s/" PROFILE_NAME "\n",
+                       folder, is_found ? "In this directory, rqctl and rqsql now connect to the new cluster.\n" : "",
+                       shell_word(k->folder, (char[SHELL_WORD_BYTES]) {0}));
+}
+
+static void say_next(const new_cluster *k, const char *typed_folder, bool is_new) {
+        const bool json = k->s->style.form == ROWS_JSON;
+        char text[HOST_BYTES + 16], folder[SHELL_WORD_BYTES], first[HOST_BYTES + 18];
+        FILE *out = k->s->out;
+        const char *address = node_address(&k->nodes[0], k->nodes[0].port, text);
+        (void) snprintf(first, sizeof first, address[0] == '[' ? "'%s'" : "%s", address); /* a shell's pattern */
+        (void) shell_word(typed_folder, folder);
+        if (json) {
+                (void) fputs("{\"folder\":", out);
+                say_command(k, "%s", k->folder);
+                (void) fputs(",\"next\":[", out);
+        } else {
+                (void) fprintf(out,
+                               "Wrote %s. Keep nodes-ca-key.pem and clients-ca-key.pem in it away from the nodes."
+                               "%s\n\n", k->folder, k->secure ? " Next, run:" : "");
+        }
+        if (k->here || !k->secure)
+                say_nodes(k, folder);
+        if (k->secure)
+                say_secure_steps(k, folder, is_new);
+        else
+                say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder, first);
+        if (json)
+                (void) fputs("]}\n", out);
+        else if (is_new && !k->secure)
+                (void) fprintf(out, "\nThe cluster has no authentication: anyone who can reach it has full access. "
+                                    "Use rqctl init --secure, or see -auth in rqd(8).\n"
+                                    "Foreign keys are not enforced by default. To enforce them, run: rqctl -s https "
+                                    "-c %s/clients-ca.pem -H %s foreign-keys on\n", folder, first);
+}
+
+static bool understand(new_cluster *k, int count, char **words) {
+        k->here = true;
+        for (int i = 1; i < count; i++) {
+                if (k->count == NODES_MAX) {
+                        session_error(k->s, "a cluster has at most %d voters", NODES_MAX);
+                        return false;
+                }
+                new_node *n = &k->nodes[k->count++];
+                if (!read_node(words[i], n)) {
+                        session_error(k->s, "%s: a node is written as n1=10.0.0.1 or n1=db1.example.org:4001",
+                                      words[i]);
+                        return false;
+                }
+                for (int other = 0; other < k->count - 1; other++)
+                        if (strcmp(k->nodes[other].id, n->id) == 0 ||
+                            (strcmp(k->nodes[other].host, n->host) == 0 &&
+                             abs((int) k->nodes[other].port - (int) n->port) < 2)) {
+                                session_error(k->s,
+                                              "%s and %s have the same name, or their ports are not at least two apart",
+                                              words[other + 1], words[i]);
+                                return false;
+                        }
+                k->here = k->here && host_is_here(n->host);
+        }
+        return true;
+}
+
+static bool list_urls(new_cluster *k) {
+        char text[HOST_BYTES + 16];
+        for (int i = 0; i < k->count; i++)
+                if (rq_buf_printf(&k->urls, "%shttps://%s", i > 0 ? "," : "",
+                                  node_address(&k->nodes[i], k->nodes[i].port, text)) < 0) {
+                        session_error(k->s, "out of memory");
+                        return false;
+                }
+        return true;
+}
+
+static void write_all(new_cluster *k, const char *folder) {
+        rq_err r = authority_new(k->folder_fd, "rq nodes CA", "nodes-ca.pem", "nodes-ca-key.pem", &k->nodes_ca);
+        if (r == RQ_OK)
+                r = authority_new(k->folder_fd, "rq clients CA", "clients-ca.pem", "clients-ca-key.pem",
+                                  &k->clients_ca);
+        if (r < 0) {
+                session_error(k->s, "cannot write the CA to %s: %s", folder, rq_err_text(r));
+                return;
+        }
+        if (k->secure && !secure_cluster_write(k))
+                return;
+        for (int i = 0; i < k->count; i++)
+                if (!write_node(k, &k->nodes[i]))
+                        return;
+        say_next(k, folder, true);
+}
+
+/* --- one more node --------------------------------------------------------------------- */
+
+/* The members are those whose directories are here. Without any, the node is the cluster's only one. */
+static bool find_members(new_cluster *k, const new_node *n) {
+        RQ_CLEANUP(rq_buf_done) rq_buf join = {0};
+        RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
+        char own_id[SETTING_BYTES];
+        if (!cluster_members_list(k->s, k->folder, &members))
+                return false;
+        (void) member_setting("/etc/rq", "node-id", own_id);
+        for (const cluster_member *m = members.all; m < members.all + members.count; m++) {
+                if (strcmp(m->id, n->id) == 0)
+                        continue;
+                (void) rq_buf_printf(&join, "%s%s", join.size > 0 ? "," : "", m->raft_address);
+                if (!m->is_witness)
+                        (void) rq_buf_printf(&k->urls, "https://%s,", m->http_address);
+                /* On a member its own files are those of today. */
+                const bool is_this = !k->here && own_id[0] != '\0' && strcmp(own_id, m->id) == 0;
+                if (k->like[0] == '\0' || is_this)
+                        (void) snprintf(k->like, sizeof k->like, "%s", is_this ? "/etc/rq" : m->directory);
+        }
+        k->join = join.size > 0 ? (char *) RQ_TAKE(join, (rq_buf) {0}).data : NULL;
+        if (members.count == 0)
+                session_warning(k->s, "%s has no other node, so %s is configured as a cluster of one. If it is running "
+                                "and only needs new certificates, do not install it: run rqctl certificates renew",
+                                k->folder, n->id);
+        return list_urls(k);
+}
+
+void control_add(control *c, int count, char **words) {
+        new_cluster k = { .s = &c->s, .folder_fd = open(c->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .count = 1 };
+        RQ_CLEANUP(rq_freep) char *word = NULL;
+        (void) count;
+        if (asprintf(&word, strchr(words[1], '=') != NULL ? "%s" : "%s=%s", words[1], words[1]) < 0)
+                word = NULL;
+        k.folder = realpath(c->folder, NULL);
+        if (word == NULL || !read_node(word, &k.nodes[0]))
+                session_error(&c->s, "%s: a node is written as n4=10.0.0.4, or as db4 if that is its host's name, too",
+                              words[1]);
+        else if (k.folder_fd < 0 || k.folder == NULL ||
+                 authority_load(k.folder_fd, "nodes-ca.pem", "nodes-ca-key.pem", &k.nodes_ca) < 0 ||
+                 authority_load(k.folder_fd, "clients-ca.pem", "clients-ca-key.pem", &k.clients_ca) < 0)
+                session_error(&c->s, CLUSTER_HAS_NO_CA, c->folder);
+        else {
+                if (authority_is_due(k.nodes_ca) || authority_is_due(k.clients_ca))
+                        session_warning(&c->s, "the CA expires before the new certificates do. After installing the "
+                                               "node, run rqctl certificates renew, which also renews the CA");
+                k.here = host_is_here(k.nodes[0].host);
+                k.secure = faccessat(k.folder_fd, PROFILE_NAME, F_OK, 0) == 0;
+                if (find_members(&k, &k.nodes[0]) && write_node(&k, &k.nodes[0]) &&
+                    (!k.secure || secure_cluster_update_clients(k.s, k.folder, (const char *) k.urls.data))) {
+                        say_next(&k, c->folder, false);
+                        (void) fprintf(stderr, "%.*s", (int) k.settings.missing.size,
+                                       (const char *) k.settings.missing.data);
+                }
+        }
+        new_cluster_done(&k);
+}
+
+void control_init(control *c, int count, char **words) {
+        new_cluster k = { .s = &c->s, .folder_fd = -1, .secure = c->secure };
+        if (!understand(&k, count, words))
+                return;
+        if (mkdir(c->folder, 0700) < 0) {
+                session_error(&c->s, "%s: %s (%s another directory with --dir)", c->folder, strerror(errno),
+                              errno == EEXIST ? "to install it, run rqctl install; for a separate cluster, choose"
+                                              : "choose");
+                return;
+        }
+        k.folder = realpath(c->folder, NULL);
+        k.folder_fd = open(c->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (k.folder == NULL || k.folder_fd < 0)
+                session_error(&c->s, "%s: %s", c->folder, strerror(errno));
+        else if (list_urls(&k))
+                write_all(&k, c->folder);
+        new_cluster_done(&k);
+}

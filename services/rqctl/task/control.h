@@ -1,0 +1,84 @@
+/* The state that every task receives: the session, and the parsed options. */
+#ifndef RQ_RQCTL_TASK_CONTROL_H
+#define RQ_RQCTL_TASK_CONTROL_H
+
+#include "base/database_settings.h"
+#include "client/core/answer_tree.h"
+#include "client/fleet/fleet.h"
+#include "client/session/session.h"
+
+/* Of bench. */
+typedef struct bench_options {
+        unsigned connections, seconds, batch, reads; /* batch: rows of a write; reads: percent of MIXED */
+        double rate;            /* requests a second; 0: as many as the node answers */
+        const char *level;      /* of reads */
+        bool skewed;            /* a few keys are asked for most */
+        const char *plot;       /* a file for a picture, or NULL */
+} bench_options;
+
+/* Which backup to restore. The strings may be NULL. */
+typedef struct restore_choice {
+        const char *to_time, *to_index, *object, *extensions, *cluster;
+        bool latest, list;
+} restore_choice;
+
+/* Of the database commands. */
+typedef struct database_options {
+        database_settings settings; /* those that an option has chosen */
+        uint64_t id;                /* 0: none */
+        const char *sort;           /* of usage, or NULL */
+        bool force, with_owner;     /* of restore; of drop */
+} database_options;
+
+/* Of the access commands. The strings may be NULL. */
+typedef struct access_options {
+        const char *roles, *claims;   /* separated by commas */
+        const char *expires, *comment, *owner;
+        const char *load_mode;        /* --access: "replace" or "skip" */
+        bool no_password;
+        bool repeats_list;            /* --role, --claims or --table was given twice */
+} access_options;
+
+typedef enum migrate_mode { MIGRATE_APPLY, MIGRATE_STATUS, MIGRATE_DRY_RUN, MIGRATE_BASELINE } migrate_mode;
+
+typedef struct migrate_options {
+        migrate_mode mode;
+        const char *baseline; /* a version */
+} migrate_options;
+
+typedef struct control {
+        session s;              /* the node that is asked, and how results look */
+        bool yes;               /* --yes: nobody is asked whether to go on */
+        bool watch;             /* --watch */
+        bool help;              /* --help */
+        bool is_misused;        /* a task has reported wrong usage */
+        bool all;               /* --all */
+        bool pod;               /* --pod */
+        const char *folder;     /* --dir */
+        bool secure;            /* of init */
+        const char *ssh;        /* of install and certificates renew, or NULL */
+        uint64_t wait_us;       /* of those and migrate; 0: the default */
+        const char *from, *to, *tables; /* --from, --to, --table; or NULL */
+        bool strict;            /* of undo */
+        const char *as_of;      /* --as-of, or NULL */
+        bool once, replace;     /* of mirror; replace also of restore and install */
+        restore_choice restore;
+        database_options databases;
+        access_options access;
+        bench_options bench;
+        fleet_options fleet;
+        migrate_options migrate;
+        uint64_t checked_options; /* which were given, of those that only some tasks accept (main.c) */
+} control;
+
+/* words[0] is the last word of the command's name; there are count and a NULL. What fails is told by session_error().
+ */
+typedef void (*control_run)(control *c, int count, char **words);
+
+/* Says what was done; for scripts as JSON: {"done":true}. */
+void control_done(control *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Asks for a yes on the terminal, unless --yes was given. task: its name. False: it isn't to be done. */
+bool control_agreed(const control *c, const char *task, const char *question);
+
+#endif

@@ -1,0 +1,22 @@
+/* INSERT statements of a script travel together: one request for many of them, though each still stands for itself. One
+ * request for each would take most of its time on the way.
+ *
+ * A large group is tried as one transaction, which spares the node a savepoint for each statement. If one of them
+ * fails, nothing was done, and the group is sent again without a transaction (docs/decisions/0091). */
+#ifndef RQ_RQSQL_EXECUTE_ROW_GROUP_H
+#define RQ_RQSQL_EXECUTE_ROW_GROUP_H
+
+#include "client/session/session.h"
+
+/* Takes the statement, if it may wait for others. Else it must run now, behind row_group_send(). */
+bool row_group_take(session *s, rq_bytes sql);
+
+bool row_group_waits(const session *s); /* Statements have yet to be sent */
+
+/* Runs those that wait, and shows what came of them. Where the script has ended, it says that they weren't sent. */
+void row_group_send(session *s);
+
+/* The same if nothing more is there to be read yet: a program at the other end of the pipe may wait for them. */
+void row_group_send_if_idle(session *s, FILE *file);
+
+#endif
