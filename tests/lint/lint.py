@@ -161,7 +161,7 @@ ROOMS = {
 FILES = {
     "client": [],
     "rqsql": ["main", "options", "words"],
-    "rqctl": ["main"],
+    "rqctl": ["main", "help", "validation", "options", "task_table"],
     "backup": ["main", "service"],
     "store": ["main", "service", "dispatch", "watchdog", "databases"],
     "gateway": ["main", "service", "dispatch", "links"],

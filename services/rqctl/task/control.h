@@ -68,7 +68,7 @@ typedef struct control {
         bench_options bench;
         fleet_options fleet;
         migrate_options migrate;
-        uint64_t checked_options; /* which were given, of those that only some tasks accept (main.c) */
+        uint64_t checked_options; /* which were given, of those that only some tasks accept (options.c) */
 } control;
 
 /* words[0] is the last word of the command's name; there are count and a NULL. What fails is told by session_error().

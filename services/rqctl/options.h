@@ -1,0 +1,30 @@
+/* Parses rqctl's options, and knows which tasks accept each. */
+#ifndef RQ_RQCTL_OPTIONS_H
+#define RQ_RQCTL_OPTIONS_H
+
+#include "task_table.h"
+
+enum { OPTION_TASKS_MAX = 4, OPTION_TEXT_BYTES = 160 };
+
+typedef struct task_option {
+        const char *tasks[OPTION_TASKS_MAX];
+        const char *name, *help;
+} task_option;
+
+/* Options of particular tasks. Rows with the same tasks are adjacent. */
+extern const task_option option_table[];
+extern const size_t option_count;
+
+bool option_applies_to(size_t row, const control_task *task);
+
+/* Returns text, filled with the prefix and the tasks of a row as "a, b and c". */
+const char *option_list_tasks(const char *prefix, size_t row, char text[static OPTION_TEXT_BYTES]);
+
+/* Sets the defaults in c, and then the options. c borrows argv, whose other words then begin at optind. --version exits
+ * the program. Errors: RQ_EINVAL, after a message. */
+rq_err options_parse(control *c, int argc, char **argv);
+
+/* Returns text, filled with a message, if an option of another task was given; otherwise NULL. */
+const char *options_misplaced(const control *c, const control_task *task, char text[static OPTION_TEXT_BYTES]);
+
+#endif

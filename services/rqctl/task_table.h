@@ -1,0 +1,33 @@
+/* All tasks, and their lookup by name. */
+#ifndef RQ_RQCTL_TASK_TABLE_H
+#define RQ_RQCTL_TASK_TABLE_H
+
+#include "task/control.h"
+
+typedef struct control_task {
+        const char *name;       /* one word, or two */
+        const char *arguments, *help;
+        control_run run;
+        void (*shell)(session *s, int count, char **words); /* or a command of rqsql does it */
+        control_run run_all;    /* does it with --all, and asks its own question; NULL: there is no such option */
+        int least, most;        /* arguments; most < 0: any number */
+        const char *question;   /* asked before something is lost: %s is the first argument */
+        const char *question_for_one; /* replaces it if a database was chosen; NULL: the same */
+        const char *done;       /* what a command of rqsql leaves unsaid; NULL: nothing */
+        const char *no_json;    /* why it has none */
+        const char *group;      /* the heading in the help, on the first task of a group */
+} control_task;
+
+/* In the order of the help. The last row has no name. */
+extern const control_task task_table[];
+
+/* Returns the task whose name begins the words, or NULL. *ret_words: the words in its name; two win over one. */
+const control_task *task_named(int count, char **words, int *ret_words);
+
+/* The same, but also checks the number of arguments. NULL after a message. */
+const control_task *task_find(const session *s, int count, char **words, int *ret_words);
+
+/* Whether --database applies. The other tasks concern the cluster or a machine, or name their database themselves. */
+bool task_takes_database(const control_task *task);
+
+#endif

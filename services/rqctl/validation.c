@@ -1,0 +1,65 @@
+#include "validation.h"
+
+#include <unistd.h>
+
+#include "access/tasks.h"
+#include "cluster/tasks.h"
+#include "databases/tasks.h"
+#include "migrate/tasks.h"
+#include "options.h"
+#include "setup/tasks.h"
+
+/* Returns the message for a required option that is missing, or NULL. */
+static const char *missing_option(const control *c, const control_task *task) {
+        if (task->run == control_database_restore && c->as_of == NULL)
+                return "database restore needs --as-of, such as --as-of -1h. For a dropped one, use database undrop";
+        return NULL;
+}
+
+/* Returns the message for options that don't fit together, or for a misused access option, or NULL. */
+static const char *conflicting_options(const control *c, const control_task *task) {
+        if (c->access.load_mode != NULL && !c->all)
+                return "--access applies only to load --all";
+        if (c->all && c->as_of != NULL)
+                return "--all takes no --as-of. For a past state of all databases, use rqctl restore --all --to FILE";
+        if (c->all && c->s.http.database.name[0] != '\0' && !c->s.database_is_implied)
+                return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME";
+        if ((c->from != NULL || c->to != NULL) && task->run == control_migrate)
+                return "migrate takes neither --from nor --to: it applies all missing files";
+        if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
+            task->run != control_init && task->run != control_add && task->run != control_install &&
+            task->run != control_renew)
+                return "--dir names a directory that does not exist";
+        return selection_conflict(&c->s, c->fleet.patterns) ?: control_misused_access_option(c, task->run);
+}
+
+/* Whether the task works without the chosen database, and the choice cannot mislead. An owner knows only its URL. */
+static bool ignores_database(const control_task *task, const char *argument, const char *chosen) {
+        return task->run == control_whoami || task->run == control_nodes || task->run == control_database_list ||
+               (strstr(task->name, "database ") != NULL && argument != NULL && strcmp(argument, chosen) == 0);
+}
+
+static bool check_database(const session *s, const control_task *task, const char *argument) {
+        const char *chosen = s->http.database.name;
+        if (chosen[0] == '\0' || s->database_is_implied || task_takes_database(task) ||
+            ignores_database(task, argument, chosen))
+                return true;
+        session_usage_error(s, "%s takes neither --database nor a URL with /databases/%s. Pass only the address of a "
+                            "node or of rq-proxy", task->name, chosen);
+        return false;
+}
+
+bool check_usage(const control *c, const control_task *task, const char *argument) {
+        char text[OPTION_TEXT_BYTES];
+        if (task->no_json != NULL && c->s.style.form == ROWS_JSON) {
+                session_usage_error(&c->s, "%s has no --json: %s", task->name, task->no_json);
+                return false;
+        }
+        const char *problem =
+                missing_option(c, task) ?: options_misplaced(c, task, text) ?: conflicting_options(c, task);
+        if (problem != NULL) {
+                session_usage_error(&c->s, "%s", problem);
+                return false;
+        }
+        return check_database(&c->s, task, argument);
+}
