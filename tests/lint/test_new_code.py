@@ -137,7 +137,7 @@ def clang_tidy_can_omit_released_files(root):
 
 def a_move_is_no_change(root):
     def header(directory, name):
-        return '#ifndef RQ_{0}_H\n#define RQ_{0}_H\n#include "{0}/other.h"\n'.format(directory) + "int %s(void);\n" % name * 20 + "#endif\n"
+        return f'#ifndef RQ_{directory}_H\n#define RQ_{directory}_H\n#include "{directory}/other.h"\n' + "int %s(void);\n" % name * 20 + "#endif\n"
 
     repository(root)
     write(root, {"A/%s.h" % name: header("A", name) for name in ("moved", "edited")} | {"user.h": header("A", "user")})
