@@ -194,7 +194,7 @@ def rooms_depend_downwards():
 
 
 TOP_FILES_MAX = 10
-SMALL_TOPS = ("backup", "client", "rqctl", "rqsql")
+SMALL_TOPS = ("backup", "client", "consensus", "rqctl", "rqsql")
 
 
 def tops_are_small():
