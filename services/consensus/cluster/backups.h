@@ -32,7 +32,7 @@ struct backups {
         int64_t changed_us;      /* when the interval became what it is, after another one */
         raft_id maker, maker_by; /* who makes them, by whose word: it counts while that one leads; 0: nobody */
         uint64_t maker_us;       /* when it was said */
-        uint64_t away_us;        /* since when this node's rq-backup has been away, if it is */
+        uint64_t away_us;        /* since when this node's rq-backup has been down, if it is */
         uint64_t next_us;        /* when to tell the others */
         uint64_t lacks_since_us; /* since when the leader can't make them; 0: it can */
         bool lack_told, late_told;

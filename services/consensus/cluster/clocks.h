@@ -40,7 +40,7 @@ void clocks_take(struct clocks *k, raft_id from, uint64_t their_wall_us, uint64_
 
 /* What must be added to our clock, which says own_wall_us, to get the median of the others'. There
  * must be at least two, of which one was heard within CLOCKS_FRESH_US: where one of three members is
- * away, what it said within CLOCKS_KEPT_US still tells whose clock is right. A difference within
+ * down, what it said within CLOCKS_KEPT_US still tells whose clock is right. A difference within
  * CLOCKS_OFF_US is 0. Only the members of m (may be NULL) count, so a machine that has joined again
  * with another disk counts once. Pure. */
 int64_t clocks_judge(const struct clocks *k, const membership *m, uint64_t own_wall_us, uint64_t now_us);

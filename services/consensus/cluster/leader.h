@@ -1,6 +1,6 @@
 /* What this node remembers of the leaders that it has had, for people and for reads. One line in the journal names
  * each new leader. A warning follows when no leader has been known for long: a change of leader takes some 100 ms,
- * but a majority that is away doesn't come back by itself, and nothing else in this process would say so again. */
+ * but a majority that is down doesn't come back by itself, and nothing else in this process would say so again. */
 #ifndef RQ_CONSENSUS_LEADER_H
 #define RQ_CONSENSUS_LEADER_H
 

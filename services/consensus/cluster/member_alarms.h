@@ -1,6 +1,6 @@
 /* What is wrong with the other members, in the words of their gateways, so that who looks at one node sees the whole
- * cluster. Nobody is asked before somebody looks at this node's status: then the others are, and their answers stand in
- * the next look. What a list says is no business of consensus. */
+ * cluster. Nobody is asked before somebody looks at this node's status: then the others are, and their responses appear
+ * in the next look. What a list says is no business of consensus. */
 #ifndef RQ_CONSENSUS_MEMBER_ALARMS_H
 #define RQ_CONSENSUS_MEMBER_ALARMS_H
 

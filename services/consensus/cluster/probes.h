@@ -1,5 +1,5 @@
 /* Finds out which members can be reached now, for /nodes and /leader. Each connected member is
- * asked (PING), and the time of its answer is told. A member that doesn't answer within
+ * asked (PING), and the time of its response is reported. A member that doesn't respond within
  * PROBE_WAIT_US can't be reached. This shows what a broken connection hasn't told yet: a process
  * that was just killed, or one that hangs. The leader's response also has each member's replication lag. */
 #ifndef RQ_CONSENSUS_PROBES_H

@@ -28,7 +28,7 @@ typedef enum comparison_result {
 /* What the last comparison says of this node's database. */
 comparison_result comparison_result_of(const struct comparison *p);
 
-/* The digest of a piece from this node's store; its tag isn't 0. next: the position behind it. */
+/* The digest of a piece from this node's store; its tag isn't 0. next: the position after it. */
 void comparison_on_digest(struct comparison *p, const Rq__Digest *said, rq_bytes next);
 
 /* For status: the last one, or the one under way. The result is the caller's. */

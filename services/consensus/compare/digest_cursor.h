@@ -12,7 +12,7 @@ uint64_t digest_cursor_database(rq_bytes cursor);
 /* Proposes the piece at the cursor. piece->position is ignored. Errors: RQ_ENOMEM, those of driver_propose(). */
 rq_err digest_cursor_propose(node_context *node, rq_bytes cursor, const digest_entry *piece, uint64_t deadline_us);
 
-/* Sets the cursor behind a piece. next: the payload of its DIGEST. After the end of a database, or where that cannot
+/* Sets the cursor after a piece. next: the payload of its DIGEST. After the end of a database, or where that cannot
  * be read any further, the next database follows. After the last one the cursor is empty.
  * Errors: RQ_ENOMEM; the cursor is empty. */
 rq_err digest_cursor_advance(rq_buf *cursor, const Rq__Digest *said, rq_bytes next);

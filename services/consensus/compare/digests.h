@@ -1,7 +1,7 @@
 /* Compares the content of the nodes' databases, one piece at a time (docs/decisions/0023). The
  * leader puts an entry into the log that names a piece. Each store digests that piece as it is
- * right behind the entry. Each node then compares what all of them say (divergence.h). Every node
- * knows from its own store where the next piece begins, so that another leader can go on there. If
+ * right after the entry. Each node then compares what all of them say (divergence.h). Every node
+ * knows from its own store where the next piece begins, so that another leader can continue there. If
  * a node differs and stays as it is, the first row that differs is searched for by halves, and
  * named.
  *

@@ -1,8 +1,8 @@
-/* Notices nodes that compute other outcomes, and lets the one that is wrong begin anew (hazard 28,
+/* Notices nodes that compute other outcomes, and has the one that is wrong replace its database (hazard 28,
  * docs/decisions/0023).
  *
  * Each member tells all others the marks of its databases, and each judges by itself. The leader
- * says which member begins anew, one at a time. That member does so if it sees the same: a strict
+ * says which member replaces it, one at a time. That member does so if it sees the same: a strict
  * majority of the voters has another outcome, with the same SQLite, machine and extensions as its
  * own. Without such a majority the difference is only reported. */
 #ifndef RQ_CONSENSUS_DIVERGENCE_H
@@ -56,7 +56,7 @@ outcomes_judgement divergence_summary_of(const struct divergence *d, raft_id id)
 bool divergence_holds_feed(struct divergence *d, raft_index index);
 
 /* Whether this member may vote, as far as extensions go. With other extensions than this node it
- * could lead, and answer with other results. If this node has extensions, it waits for a member
+ * could lead, and return other results. If this node has extensions, it waits for a member
  * that hasn't told its own. */
 bool divergence_same_extensions(const struct divergence *d, raft_id id);
 const char *divergence_verdict_text(outcomes_verdict verdict);

@@ -15,11 +15,11 @@ rq_err stuck_init(struct stuck *s, node_context *node);
 /* Whether this node's store is at such an entry. */
 bool stuck_is_here(const struct stuck *s);
 
-/* Whether this leader waits for this member, which is away. All members that are there can't apply
+/* Whether this leader waits for this member, which is down. All members that are there can't apply
  * the entry. If the absent one is removed, they leave the entry out. */
 bool stuck_waits_for(const struct stuck *s, raft_id id);
 
-/* Messages of this node's own store. With FETCH it begins anew, and says once more whether it is
+/* Messages of this node's own store. With FETCH it starts over, and says once more whether it is
  * stuck. */
 void stuck_on_fetch(struct stuck *s);
 void stuck_on_store(struct stuck *s, raft_index index, Rq__Stuck__Why why);

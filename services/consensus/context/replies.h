@@ -6,7 +6,7 @@
 
 /* Tells gateways what the driver has decided of their writes and reads. */
 void replies_send(node_context *node);
-/* One of them. A gateway that doesn't read its answers gets none. */
+/* One of them. A gateway that doesn't read its responses gets none. */
 void replies_send_one(ipc_link *link, const answer *a);
 
 /* The outcomes of RemoveDone. */

@@ -1,6 +1,6 @@
-/* A node whose own address isn't the one that its log lists. It has moved, or its folder is a copy
+/* A node whose own address isn't the one that its log lists. It has moved, or its directory is a copy
  * of one whose node runs on where it was. Before it calls anybody at the addresses of its log, it
- * looks who answers at its own former one:
+ * checks who responds at its own former one:
  *
  * - a run of its own disk: then it is a copy, which takes no part (old_copies.h);
  * - another node, or nobody for as long as a restart takes: it has moved.

@@ -1,6 +1,6 @@
 /* Decides with -auth whether a node may join. The users are the gateway's, which alone reads their
  * file. So the leader's consensus asks its gateway, and the joining node's gateway tells its
- * consensus what to show (-join-as). Nothing waits: as long as there is no answer, the joining node
+ * consensus what to show (-join-as). Nothing waits: as long as there is no response, the joining node
  * is told to ask again. */
 #ifndef RQ_CONSENSUS_JOIN_AUTH_H
 #define RQ_CONSENSUS_JOIN_AUTH_H
@@ -25,7 +25,7 @@ join_auth_verdict join_auth_ask(struct join_auth *a, const peer_hello *from, con
 /* The credentials that this node shows; see joining.h. */
 bool join_auth_credentials(const struct join_auth *a, rq_bytes *ret_credentials);
 
-/* A gateway is gone: the questions that it had are asked anew. */
+/* A gateway is gone: the questions that it had are asked again. */
 void join_auth_gateway_gone(struct join_auth *a);
 
 /* Handlers of IPC_JOIN_CHECKED and IPC_JOIN_CREDENTIALS. Errors: RQ_EPROTO, RQ_ENOMEM. */

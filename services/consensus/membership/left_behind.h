@@ -4,7 +4,7 @@
  * cluster. That is in a file, and ends when the node joins the new cluster, or is recovered itself.
  *
  * A node believes it only on a connection that it has made itself to an address where its cluster has a member. A copy
- * of a member's folder that somebody recovers elsewhere has the same ids and knows the same (decision 0056). */
+ * of a member's directory that somebody recovers elsewhere has the same ids and knows the same (decision 0056). */
 #ifndef RQ_CONSENSUS_LEFT_BEHIND_H
 #define RQ_CONSENSUS_LEFT_BEHIND_H
 
@@ -39,7 +39,7 @@ bool left_behind_names(const struct left_behind *b, const rq_uuid *cluster_id);
 bool left_behind_tells(const struct left_behind *b, const peer_hello *to, rq_buf *ret_content);
 rq_err left_behind_on_told(struct left_behind *b, const peer_hello *from, bool by_address, rq_bytes content);
 
-/* What a recovery writes, before the cluster has its new id: all that the recovered folder knows of. f: as it was
+/* What a recovery writes, before the cluster has its new id: all that the recovered directory knows of. f: as it was
  * opened before. */
 rq_err left_behind_store(const log_io *io, int dir_fd, const founding *f, const rq_uuid *successor);
 

@@ -1,6 +1,6 @@
-/* Tells a member from an old copy of its data folder, which has forgotten some of what the member promised and must not
- * vote (decision 0015). This node writes down each start of its own and what it saw of the other members' starts; the
- * rules of comparing them are in membership/starts.h. */
+/* Tells a member from an old copy of its data directory, which has forgotten some of what the member promised and must
+ * not vote (decision 0015). This node writes down each start of its own and what it saw of the other members' starts;
+ * the rules of comparing them are in membership/starts.h. */
 #ifndef RQ_CONSENSUS_OLD_COPIES_H
 #define RQ_CONSENSUS_OLD_COPIES_H
 
@@ -14,11 +14,11 @@ struct old_copies;
 extern const part old_copies_part;
 rq_err old_copies_init(struct old_copies *o, node_context *node, struct twins *twins);
 
-/* --- this node's folder ----------------------------------------------------- */
+/* --- this node's directory -------------------------------------------------- */
 
-/* To be called once in each run, before the folder's log is read. Errors are logged. */
+/* To be called once in each run, before the directory's log is read. Errors are logged. */
 rq_err old_copies_load(struct old_copies *o);
-/* Whether the folder is to be set aside: a member has said that it is an old copy, and there was a
+/* Whether the directory is to be quarantined: a member has said that it is an old copy, and there was a
  * leader then. */
 bool old_copies_sets_aside(const struct old_copies *o);
 const char *old_copies_join(const struct old_copies *o); /* where this node then asks to be taken in; "": not known */
@@ -27,19 +27,19 @@ const char *old_copies_join(const struct old_copies *o); /* where this node then
 void old_copies_count_start(struct old_copies *o, const founding *f);
 
 /* What other members have promised to this node. It is read when the cluster is known, and written
- * at an orderly stop. Without it an older copy of a member's folder is noticed by its starts alone. */
+ * at an orderly stop. Without it an older copy of a member's directory is noticed by its starts alone. */
 void old_copies_recall_promises(struct old_copies *o);
 void old_copies_keep_promises(struct old_copies *o);
 
 const peer_start *old_copies_own_start(const struct old_copies *o); /* number 0: it couldn't be written */
-bool old_copies_is_one(const struct old_copies *o); /* this node's folder is an old copy, as a member has said */
-/* This folder is a copy, and its node goes on elsewhere: this one takes no part in that one's
+bool old_copies_is_one(const struct old_copies *o); /* this node's directory is an old copy, as a member has said */
+/* This directory is a copy, and its node runs elsewhere: this one takes no part in that one's
  * cluster, and calls nobody. */
 bool old_copies_is_elsewhere(const struct old_copies *o);
 /* This node is in a cluster that works, with other voters: so it isn't a copy that somebody has
- * started beside one. */
+ * started next to one. */
 bool old_copies_are_led(const node_context *node);
-/* Notes that the node goes on elsewhere, and starts this one anew, unless it is led. node: its
+/* Notes that the node runs elsewhere, and restarts this one, unless it is led. node: its
  * start, as far as it is known; where: who says so, for the log. */
 void old_copies_on_elsewhere(struct old_copies *o, const start_mark *node, const char *where);
 void old_copies_say_elsewhere(const node_context *node, const char *where); /* "": nobody says it now, it is known */

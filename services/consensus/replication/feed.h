@@ -12,7 +12,7 @@ extern const part feed_part;
 rq_err feed_init(struct feed *f, node_context *node, const struct digests *digests, struct storage *storage,
                  struct stuck *stuck);
 
-/* An entry could not be read from the log. Nothing more is sent until the store asks anew. */
+/* An entry could not be read from the log. Nothing more is sent until the store asks again. */
 bool feed_has_failed(const struct feed *f);
 void feed_try_again(struct feed *f);
 

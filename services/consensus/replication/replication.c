@@ -166,7 +166,7 @@ static void send_appends(struct replication *rep, raft_id to, bool witness) {
                         r = append.in_memory ? send_from_memory(rep, &append) : send_from_disk(rep, &append);
                 }
                 if (r < 0)
-                        return; /* sent when there is room again, or the member is back */
+                        return; /* sent when the queue has drained, or the member is back */
         }
 }
 

@@ -1,4 +1,4 @@
-/* What a leader gives a witness in place of a snapshot: the place where its log is to begin anew (index, term, entry
+/* What a leader gives a witness in place of a snapshot: the position to which its log is reset (index, term, entry
  * clock, members). A witness gets one when the leader's log no longer has what it needs, and in place of an entry that
  * is too large for its memory. It never gets one beyond an entry that a full voter lacks and the leader still has. */
 #ifndef RQ_CONSENSUS_POSITION_H

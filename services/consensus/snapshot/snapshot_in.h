@@ -1,5 +1,5 @@
 /* A snapshot that this node receives. The store stages it and makes it the database. Then the log
- * begins anew behind it, and then the sender is told (hazard 17). This file also asks the leader
+ * is reset to continue after it, and then the sender is told (hazard 17). This file also asks the leader
  * for a snapshot when the store doesn't fit the log. */
 #ifndef RQ_CONSENSUS_SNAPSHOT_IN_H
 #define RQ_CONSENSUS_SNAPSHOT_IN_H
@@ -14,11 +14,11 @@ struct snapshot_receipt;
 extern const part snapshot_receipt_part;
 rq_err snapshot_receipt_init(struct snapshot_receipt *s, node_context *node, struct snapshot_sends *snapshot_sends);
 
-/* To be called before the folder is opened. Finishes what a snapshot had begun, also before the
+/* To be called before the directory is opened. Finishes what a snapshot had begun, also before the
  * process ended. Errors are logged. */
 rq_err snapshot_receipt_finish_rebase(struct snapshot_receipt *s, const rq_uuid *disk_uuid);
 const base_file *snapshot_receipt_base(
-        const struct snapshot_receipt *s); /* where the log may have to begin anew; index 0: nowhere */
+        const struct snapshot_receipt *s); /* where the log may have to be reset; index 0: nowhere */
 
 /* Frames of this node's own store. Errors: RQ_EPROTO: close the link. */
 rq_err snapshot_receipt_on_state(struct snapshot_receipt *s, const ipc_frame *frame);

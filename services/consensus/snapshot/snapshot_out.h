@@ -15,7 +15,7 @@ rq_err snapshot_sends_init(struct snapshot_sends *s, node_context *node);
 
 enum { SNAPSHOT_SENDS_MAX = 2 };
 
-/* The folder is opened, or closed. take_found: the configurations that the log has. take_members:
+/* The directory is opened, or closed. take_found: the configurations that the log has. take_members:
  * what those up to driver_members_known() came to; empty: what they say. */
 void snapshot_sends_open(struct snapshot_sends *s, log_configurations *take_found, rq_buf *take_members);
 void snapshot_sends_close(struct snapshot_sends *s);
@@ -32,7 +32,7 @@ void snapshot_sends_set_source(struct snapshot_sends *s, snapshot_source source)
 /* Whether this member lacks entries that the leader has dropped, or has asked it for a snapshot. */
 bool snapshot_sends_is_needed(const struct snapshot_sends *s, raft_id id);
 
-/* Entries behind this index are kept for members that are getting a snapshot, or have one and catch
+/* Entries after this index are kept for members that are getting a snapshot, or have one and catch
  * up with what came since. That holds as long as the log (log_bytes on disk) isn't too long for it.
  * UINT64_MAX: none are kept. */
 raft_index snapshot_sends_held(const struct snapshot_sends *s, uint64_t log_bytes);

@@ -15,6 +15,6 @@ rq_err apart_init(struct apart *a, node_context *node, const struct enrollment *
                   const struct left_behind *left_behind);
 
 void apart_look_soon(struct apart *a); /* the addresses are others */
-const char *apart_text(const struct apart *a); /* "": no such node is known. Borrowed until the loop goes on */
+const char *apart_text(const struct apart *a); /* "": no such node is known. Borrowed until the next iteration */
 
 #endif

@@ -37,7 +37,7 @@ static uint64_t released_here(const struct retention *t, raft_index shipped) {
 
 /* The index up to which nobody needs the log any more. A leader knows how far each member is, and
  * tells the others. All nodes keep what a member needs only up to a limit on disk, and nothing on a
- * full one: a member that needs older entries gets a snapshot, and the leader keeps what comes behind
+ * full one: a member that needs older entries gets a snapshot, and the leader keeps what comes after
  * that. */
 static uint64_t released_index(const struct retention *t, raft_index shipped) {
         const uint64_t released = released_here(t, shipped);

@@ -38,7 +38,7 @@ struct storage {
         uint64_t dropping_bytes;     /* of the segments that they drop */
         uint64_t hint, hint_at_us;   /* commit hint on its way to disk, and since when */
         bool hint_wanted;
-        uint64_t refused_bytes;      /* of the last entry that there was no room for on the disk; 0: there was */
+        uint64_t refused_bytes;      /* of the last entry that there was no space for on the disk; 0: there was */
         bool has_failed;             /* a write or sync did */
         raft_index clean_first;      /* the segments from this entry on were begun after the last purge; 0: none was */
         uint64_t renew_sequence, drop_sequence; /* of the last such writes */

@@ -22,7 +22,7 @@ rq_err storage_check_space(struct storage *s, uint64_t record_bytes);
 uint64_t storage_pending_bytes(const struct storage *s); /* accepted, but not durable yet */
 bool storage_has_failed(const struct storage *s); /* a write or sync failed, so the node restarts */
 /* There is no space for what is to be written: the last entry that wasn't admitted, or one that was; or for the own
- * store. One that is too large for what is free doesn't make a disk full: others go on. */
+ * store. One that is too large for what is free doesn't make a disk full: others are accepted. */
 bool storage_is_full(struct storage *s);
 /* Sets node_store.full. The log then frees its unused segments instead of reusing them. */
 void storage_note_store_full(struct storage *s, bool is_full);
