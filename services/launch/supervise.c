@@ -53,6 +53,7 @@ typedef struct service {
         pid_t pid;                        /* 0: no process */
         rq_timer deadline;
         uint64_t since_wall_us;
+        uint64_t grace_us; /* what remains of the deadline when its timer fires */
         char last_exit[64];
         char status[NOTIFY_STATUS_BYTES];
 } service;
@@ -198,11 +199,15 @@ static void perform(service *v, child_action action) {
         }
 }
 
+/* The last quarter of the watchdog's time is measured from when the timer fires. After a pause of the whole machine,
+ * a service thus has time to send its overdue heartbeat. */
 static void arm_deadline(service *v, uint64_t now_us) {
+        v->grace_us = v->child.state == CHILD_UP ? v->owner->limits.watchdog_us / 4 : 0;
+        const uint64_t from_us = now_us + v->grace_us;
         if (v->child.deadline_us == 0)
                 rq_timer_cancel(&v->deadline);
         else
-                rq_timer_set(&v->deadline, v->child.deadline_us > now_us ? v->child.deadline_us - now_us : 0);
+                rq_timer_set(&v->deadline, v->child.deadline_us > from_us ? v->child.deadline_us - from_us : 0);
 }
 
 static void stop_next(supervisor *s);
@@ -222,12 +227,8 @@ static void step(service *v, child_event event) {
 
 static void on_deadline(void *arg) {
         service *v = arg;
-        /* A timer may also be a little early: its clock is a coarse one. */
-        uint64_t now_us = rq_clock_mono_us(), deadline_us = v->child.deadline_us;
-        uint64_t late_us = now_us > deadline_us ? now_us - deadline_us : 0;
-        /* We were stopped ourselves, or the machine was: its beat may lie unread. */
-        if (v->child.state == CHILD_UP && late_us > v->owner->limits.watchdog_us / 4)
-                step(v, CHILD_ALIVE);
+        if (v->grace_us > 0)
+                rq_timer_set(&v->deadline, RQ_TAKE(v->grace_us, 0));
         else
                 step(v, CHILD_TIMEOUT);
         if (v->owner->stopping)

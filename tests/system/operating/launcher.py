@@ -275,6 +275,21 @@ def check_watchdog(bench, tally):
     tally.check({name: bench.report()[name]["pid"] for name in SERVICES} == before, "rqd's own pause kills nobody")
 
 
+def check_paused_machine(bench, tally):
+    """The pause ends just after the watchdog's deadline, and rqd resumes before its services."""
+    bench.start()
+    services = [bench.process(name) for name in SERVICES]
+    everybody = [bench.node.root_proc(), *services]
+    for process in everybody:
+        send_signal(process, signal.SIGSTOP)
+    time.sleep(8.2)
+    for process in everybody:
+        send_signal(process, signal.SIGCONT)
+        time.sleep(0.05)
+    time.sleep(2.5)
+    tally.check([bench.report()[name]["pid"] for name in SERVICES] == [p.pid for p in services], "a pause of the whole machine kills nobody")
+
+
 def check_config_exit(bench, tally):
     bench.tell("rq-gateway", "exit 78")
     bench.node.start()
@@ -727,6 +742,7 @@ CHECKS = (
     (check_restart, ()),
     (check_backoff, ()),
     (check_watchdog, ("-watchdog", "2s")),
+    (check_paused_machine, ("-watchdog", "8s")),
     (check_config_exit, ()),
     (check_stop, ()),
     (check_stop_of_deaf, ()),
