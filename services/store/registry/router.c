@@ -310,7 +310,7 @@ static rq_err route_inner(router *r, const record_header *header, const database
         const catalog_entry *entry = catalog_find(&r->catalog, inner->database);
         record_header unwrapped = *header;
         unwrapped.kind = inner->kind;
-        if (inner->kind == RECORD_DIGEST) /* only its wrapper is critical */
+        if (!record_kind_info_of(inner->kind)->critical) /* only its wrapper is critical */
                 unwrapped.flags &= (uint8_t) ~RECORD_CRITICAL;
         if (entry == NULL && inner->kind == RECORD_DIGEST)
                 digest_missing(r, header->index, inner);
