@@ -621,6 +621,8 @@ bool divergence_holds_feed(struct divergence *d, raft_index index) {
 }
 
 static void feed_again(struct divergence *d) {
+        if (d->node->store.last_fetch.from == 0) /* the store has gone, and will ask again */
+                return;
         if (reseeds_instead_of_replay(d) || !d->holds_feed || must_hold(d, d->held_index) || awaits_profiles(d))
                 return;
         d->holds_feed = false;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "consensus.pb-c.h"
 #include "core/obstacles.h"
@@ -33,6 +34,10 @@ struct stuck {
         raft_index asked_index;     /* the entry that this leader last asked the members about, ... */
         uint64_t asked_us;          /* ... and since when */
         uint64_t next_us, said_us;
+        struct {
+                raft_index index;   /* 0: none */
+                Rq__Stuck__Why why;
+        } early;                    /* what the store said before its stream was open; it says it only once */
 };
 
 bool stuck_is_here(const struct stuck *s) { return s->own != 0; }
@@ -40,7 +45,7 @@ bool stuck_is_here(const struct stuck *s) { return s->own != 0; }
 /* --- the own store ---------------------------------------------------------- */
 
 void stuck_on_fetch(struct stuck *s) {
-        s->own = s->lacks = 0;
+        s->own = s->lacks = s->early.index = 0;
         s->old = raft_trail_of(node_raft(s->node))->last;
         s->hold = false;
         s->told_until = 0;
@@ -56,7 +61,13 @@ static bool was_told(const struct stuck *s, raft_index index) {
 }
 
 void stuck_on_store(struct stuck *s, raft_index index, Rq__Stuck__Why why) {
-        if (was_told(s, index))
+        const stream *store = driver_stream(s->node->driver);
+        if (store->state != STREAM_OPEN) { /* it isn't known yet whether its database belongs to this log */
+                s->early.index = index;
+                s->early.why = why;
+                return;
+        }
+        if (index <= store->applied || was_told(s, index))
                 return;
         if (why == RQ__STUCK__WHY__LACKS_ROOM) {
                 s->lacks = index > s->old ? index : 0;
@@ -370,6 +381,8 @@ static uint64_t next_deadline_us(const void *arg) {
 
 static void step(void *arg) {
         struct stuck *s = arg;
+        if (s->early.index != 0)
+                stuck_on_store(s, RQ_TAKE(s->early.index, 0), s->early.why);
         if (!any(s))
                 return;
         const uint64_t now_us = rq_clock_mono_us();

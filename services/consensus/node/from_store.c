@@ -132,8 +132,7 @@ static rq_err on_stuck(void *arg, ipc_link *link, const ipc_frame *frame) {
         const raft_index index = body->index;
         const Rq__Stuck__Why why = body->why;
         rq_arena_reset(p->node->arena);
-        if (driver_stream(p->node->driver)->state == STREAM_OPEN && index > driver_stream(p->node->driver)->applied)
-                stuck_on_store(p->stuck, index, why);
+        stuck_on_store(p->stuck, index, why);
         return RQ_OK;
 }
 
