@@ -295,6 +295,11 @@ void driver_compacted(driver *d, raft_index index) {
 static uint64_t later(uint64_t a, uint64_t b) { return a > b ? a : b; }
 static uint64_t sooner(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
+/* Raft takes a compaction only of what it knows to be committed. After a start, the store may have applied more. */
+static bool can_report_compaction(const driver *d) {
+        return d->compacted != 0 && d->compacted <= raft_appliable_of(d->raft);
+}
+
 static void step_events(driver *d) {
         rq_err r = RQ_OK;
         if (d->has_failed && !raft_storage_failed(d->raft))
@@ -303,7 +308,7 @@ static void step_events(driver *d) {
                 r = driver_step(d, &(raft_event) { .type = RAFT_EV_PERSISTED, .persisted = d->persisted }, 0);
         if (r != RQ_ENOMEM)
                 d->has_persisted = false;
-        if (d->compacted != 0 &&
+        if (can_report_compaction(d) &&
             driver_step(d, &(raft_event) { .type = RAFT_EV_COMPACTED, .compacted_index = d->compacted }, 0) !=
                     RQ_ENOMEM) {
                 left_outs_compact(&d->left_out, d->compacted);

@@ -27,9 +27,17 @@ static raft_index excess_index(const log_catalog *catalog, uint64_t bytes_max) {
         return catalog->segments[place < catalog->segment_count ? place : catalog->segment_count - 1].last_index;
 }
 
+/* The index up to which the store no longer needs the log. After a start, Raft may not know yet that so much is
+ * committed, and would still send from there. Only a full disk doesn't wait for it: an election needs space. */
+static raft_index checkpointed(const struct retention *t) {
+        const raft_index checkpoint = driver_stream(t->node->driver)->checkpoint,
+                         appliable = raft_appliable_of(node_raft(t->node));
+        return checkpoint < appliable || storage_is_full(t->storage) ? checkpoint : appliable;
+}
+
 /* The index up to which neither the store, nor a snapshot under way, nor the continuous backup needs the log. */
 static uint64_t released_here(const struct retention *t, raft_index shipped) {
-        const raft_index checkpoint = driver_stream(t->node->driver)->checkpoint,
+        const raft_index checkpoint = checkpointed(t),
                          held = snapshot_sends_held(t->snapshot_sends, log_catalog_bytes(storage_catalog(t->storage))),
                          least = held < checkpoint ? held : checkpoint;
         return shipped < least ? shipped : least;
@@ -100,7 +108,7 @@ static void step(void *arg) {
 
 bool retention_give_up(struct retention *t, raft_index index) {
         const log_catalog *catalog = storage_catalog(t->storage);
-        const raft_index checkpoint = driver_stream(t->node->driver)->checkpoint, shipped = shipping_held(t->shipping);
+        const raft_index checkpoint = checkpointed(t), shipped = shipping_held(t->shipping);
         const size_t most = droppable(catalog, shipped < checkpoint ? shipped : checkpoint);
         size_t count = 0;
         while (count < most && catalog->segments[count].last_index < index)

@@ -471,6 +471,21 @@ static void test_no_damaged_or_foreign_record_is_taken(void **state) {
         rq_buf_done(&records);
 }
 
+/* As after a start, when the store has applied more than Raft knows to be committed. */
+static void test_a_compaction_ahead_of_the_commit_index_is_not_forgotten(void **state) {
+        cluster *c = *state;
+        const int leader = elect(c), late = (leader + 1) % 3;
+        const raft *r = driver_raft(c->nodes[late].d);
+        assert_int_equal(propose(c, leader, 1, "dropped"), RQ_OK);
+        const raft_index entry = raft_trail_of(driver_raft(c->nodes[leader].d))->last + 1;
+        driver_compacted(c->nodes[late].d, entry);
+        (void) turn_node(c, late);
+        assert_true(raft_commit_of(r) < entry);
+        assert_int_equal(raft_trail_of(r)->base_index, 0);
+        elapse(c, 3 * HEARTBEAT_US);
+        assert_int_equal(raft_trail_of(r)->base_index, entry);
+}
+
 static void test_transfer_loses_no_write(void **state) {
         cluster *c = *state;
         int leader = elect(c), to = (leader + 1) % 3;
@@ -632,6 +647,8 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_replaced_entries_stay_while_the_writer_has_them, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_member_that_was_away_is_served_from_disk, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_no_damaged_or_foreign_record_is_taken, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_a_compaction_ahead_of_the_commit_index_is_not_forgotten, setup,
+                                                teardown),
                 cmocka_unit_test_setup_teardown(test_transfer_loses_no_write, setup, teardown),
                 cmocka_unit_test(test_each_write_has_one_fate_whatever_breaks),
         };
