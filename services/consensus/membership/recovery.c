@@ -203,14 +203,23 @@ static rq_err store(const log_io *io, int dir_fd, const char *dir_path, const fo
         return r < 0 ? rq_log_error(r, "Cannot write %s/%s", dir_path, CLUSTER_FILE_NAME) : RQ_OK;
 }
 
-/* Whether this recovery was done before, and a crash came before its file was renamed. To do the
- * same again would change nothing. */
-static bool is_done(const founding *f, rq_bytes members) {
-        if (rq_uuid_is_zero(&f->cluster.previous_id) || f->cluster.members.size != members.size ||
-            memcmp(f->cluster.members.data, members.data, members.size) != 0)
+static bool has_same_nodes(const membership *now, const membership *wanted) {
+        for (uint32_t i = 0; i < wanted->count; i++) {
+                const member *m = membership_find(now, membership_raft_id(&wanted->members[i].disk_uuid));
+                if (m == NULL || m->voter != wanted->members[i].voter)
+                        return false;
+        }
+        return now->count == wanted->count && !now->joint;
+}
+
+/* Whether this recovery was done before, as when a crash came before its file was renamed, so that it would change
+ * nothing. If the members have changed since, the same file asks for a new recovery. */
+static bool is_done(const founding *f, const membership *members, rq_bytes encoded) {
+        if (rq_uuid_is_zero(&f->cluster.previous_id) || f->cluster.members.size != encoded.size ||
+            memcmp(f->cluster.members.data, encoded.data, encoded.size) != 0)
                 return false;
-        const rq_uuid id = recovery_cluster_id(&f->cluster.previous_id, members);
-        return rq_uuid_equal(&id, &f->cluster.cluster_id);
+        const rq_uuid id = recovery_cluster_id(&f->cluster.previous_id, encoded);
+        return rq_uuid_equal(&id, &f->cluster.cluster_id) && has_same_nodes(&f->membership, members);
 }
 
 /* Skips the terms that the old cluster may have had without this node. Otherwise a node that comes late could have
@@ -238,7 +247,7 @@ static rq_err by_text(const log_io *io, int dir_fd, const char *dir_path, rq_byt
         r = membership_encode(&members, &encoded);
         if (r < 0)
                 return rq_log_error(r, "Cannot recover by raft/" PEERS_NAME ": names and addresses are too long");
-        if (is_done(&f, rq_buf_bytes(&encoded)))
+        if (is_done(&f, &members, rq_buf_bytes(&encoded)))
                 return RQ_OK;
         r = skip_terms(&f); /* first: to do it twice does no harm */
         if (r < 0)

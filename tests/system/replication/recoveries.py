@@ -206,6 +206,17 @@ def peers_json(c):
     n4 = c.joined("n4", survivors[0])
     write(n4, "as three")
     c.same_everywhere([*survivors, n4])
+    c.voters(survivors[0], 3)
+    for node in [*survivors, n4]:      # the cluster has changed, so the same file asks for a new recovery
+        node.kill_tree()
+    put(json.dumps(good))
+    for node in survivors:
+        node.start()
+    for node in survivors:
+        node.wait_ready(LONG)
+    write(survivors[0], "as two again")
+    c.check(sorted(members(survivors[0])) == ["n1", "n2"], "members after the second recovery: %s" % members(survivors[0]))
+    c.check(state_of(survivors[0])["cluster_id"] != states[0]["cluster_id"], "the second recovery kept the cluster ID")
 
 
 def with_unequal_logs(c, end):
