@@ -311,8 +311,10 @@ static rq_err check_unformed(const log_io *io, int dir_fd, const char *dir_path,
         rq_err r = hardstate_open(io, dir_fd, disk_uuid, &file, &state);
         if (r == RQ_ENOENT)
                 return RQ_OK;
-        if (r < 0)
-                return refuse(dir_path, HARDSTATE_NAME, "it can't be read");
+        if (r == RQ_ECORRUPT)
+                return refuse(dir_path, HARDSTATE_NAME, "both copies are damaged");
+        if (r < 0) /* not damage: the directory is not set aside */
+                return rq_log_error(r, "Cannot read %s/%s", dir_path, HARDSTATE_NAME);
         hardstate_close(&file);
         return founding_values_are_virgin(state.term, state.vote, 0) && state.commit <= 1 && !state.not_a_voter
                        ? RQ_OK : refuse(dir_path, IDENTITY_NAME,
