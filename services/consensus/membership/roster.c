@@ -1,9 +1,13 @@
 #include "membership/roster.h"
 
+#include "base/clock.h"
+
 struct roster {
         node_context *node;
         struct left_behind *left_behind;
         struct old_copies *old_copies;
+
+        bool listens_in_doubt; /* to a node that a configuration has removed which is not known to be committed */
 };
 
 uint32_t roster_lowest_level(const struct roster *r, const char **ret_oldest) {
@@ -37,11 +41,57 @@ void roster_update_level(struct roster *r) {
 
 void roster_update(struct roster *r) {
         const membership *m = node_members(r->node);
+        r->listens_in_doubt = false;
         if (m != NULL && peers_set_members(r->node->peers, m) < 0)
                 rq_log_error(RQ_ENOMEM, "Cannot connect to all members");
         old_copies_note_members(r->old_copies);
         roster_update_level(r);
         left_behind_seek(r->left_behind);
+}
+
+/* --- nodes of this cluster that are not listed -------------------------------- */
+
+raft_index roster_configuration_index(const node_context *node) {
+        raft_index index = 0;
+        (void) driver_membership(node->driver, &index);
+        return index > driver_members_known(node->driver) ? index : driver_members_known(node->driver);
+}
+
+/* Whether this node has heard from a leader lately. It needs no other node then: what it doesn't
+ * know of the members yet, its leader tells it. */
+static bool has_a_leader(const node_context *node) {
+        const raft *r = node_raft(node);
+        const uint64_t contact_us = raft_contact_us(r);
+        return raft_leader_of(r) != 0 && contact_us != 0 &&
+               rq_clock_mono_us() - contact_us < node->o.config.election_us;
+}
+
+static bool is_configuration_committed(const node_context *node) {
+        raft_index index = 0;
+        (void) driver_membership(node->driver, &index);
+        return raft_commit_is_known(node_raft(node)) && index <= raft_commit_of(node_raft(node));
+}
+
+/* A configuration that is not committed may be overwritten, and the node that it removes may be the next leader, or
+ * the only one that can elect this node. So a node without a leader listens to that node, too. */
+peers_stranger roster_judge_stranger(struct roster *r, const peer_hello *from) {
+        const node_context *node = r->node;
+        if (!node_is_member(node) || node_members(node) == NULL || from->configuration == UINT64_MAX /* no index */)
+                return PEERS_STRANGER_REFUSE;
+        const bool knows_more = from->configuration > roster_configuration_index(node);
+        if (!knows_more && is_configuration_committed(node))
+                return PEERS_STRANGER_REMOVED;
+        if (has_a_leader(node))
+                return PEERS_STRANGER_REFUSE; /* it asks again */
+        r->listens_in_doubt |= !knows_more;
+        return PEERS_STRANGER_ADMIT;
+}
+
+/* Once the doubt is gone, the removed node is disconnected. It learns of its removal when it connects again. */
+static void step(void *arg) {
+        struct roster *r = arg;
+        if (r->listens_in_doubt && is_configuration_committed(r->node))
+                roster_update(r);
 }
 
 rq_err roster_init(struct roster *r, node_context *node, struct left_behind *left_behind,

@@ -29,4 +29,10 @@ uint32_t roster_lowest_level(const struct roster *r, const char **ret_oldest);
  * never met counts as old: it could not read the entry, and its vote would be missing. */
 const member *roster_lacks_witness(const struct roster *r, const membership *m);
 
+/* The index of the latest configuration entry that this node knows of. */
+raft_index roster_configuration_index(const node_context *node);
+
+/* What to do with a node of this cluster that isn't a member as far as this node knows. */
+peers_stranger roster_judge_stranger(struct roster *r, const peer_hello *from);
+
 #endif

@@ -43,12 +43,6 @@ steering_joins steering_joins_of(const struct steering *s) { return s->joins; }
 
 /* --- what is known ---------------------------------------------------------- */
 
-raft_index steering_configuration_index(const node_context *node) {
-        raft_index index = 0;
-        (void) driver_membership(node->driver, &index);
-        return index > driver_members_known(node->driver) ? index : driver_members_known(node->driver);
-}
-
 static bool is_leader(const node_context *node) {
         const raft *r = node_raft(node);
         return !node_is_unformed(node) && raft_role_of(r) == RAFT_LEADER && !raft_transfer_is_under_way(r) &&
@@ -94,28 +88,6 @@ bool steering_is_complete(const node_context *node) {
         return true;
 }
 
-/* Whether this node has heard from a leader lately. It needs no other node then: what it doesn't
- * know of the members yet, its leader tells it. */
-static bool has_a_leader(const node_context *node) {
-        const raft *r = node_raft(node);
-        const uint64_t contact_us = raft_contact_us(r);
-        return raft_leader_of(r) != 0 && contact_us != 0 &&
-               rq_clock_mono_us() - contact_us < node->o.config.election_us;
-}
-
-peers_stranger steering_stranger(const node_context *node, const peer_hello *from) {
-        const raft *r = node_raft(node);
-        raft_index index = 0;
-        if (!node_is_member(node) || driver_membership(node->driver, &index) == NULL)
-                return PEERS_STRANGER_REFUSE;
-        if (from->configuration == UINT64_MAX)
-                return PEERS_STRANGER_REFUSE; /* no entry can be there */
-        if (from->configuration > steering_configuration_index(node))
-                return has_a_leader(node) ? PEERS_STRANGER_REFUSE : PEERS_STRANGER_ADMIT;
-        /* What isn't committed may still be taken back. The node asks again. */
-        return raft_commit_is_known(r) && index <= raft_commit_of(r) ? PEERS_STRANGER_REMOVED : PEERS_STRANGER_REFUSE;
-}
-
 /* --- joining ---------------------------------------------------------------- */
 
 static void reply_with(peer_join_reply *reply, rq_buf *payload, peer_join_result result, const char *text) {
@@ -150,7 +122,7 @@ static void accept_member(struct steering *s, const peer_hello *from, const memb
                 .result = PEER_JOIN_ACCEPTED,
                 .database_id = s->node->identity.database_id,
                 .cluster_id = s->node->cluster_id,
-                .configuration = steering_configuration_index(s->node),
+                .configuration = roster_configuration_index(s->node),
         };
         if (is_new_run(s, from)) {
                 s->joins.asked++;

@@ -48,12 +48,6 @@ peer_remove_result steering_demote(struct steering *s, quorum_request request, c
 peer_remove_result steering_remove(struct steering *s, quorum_request request, const char *node_id, char *text,
                                    size_t text_size);
 
-/* What to do with a node of our cluster that isn't a member as far as this node knows. */
-peers_stranger steering_stranger(const node_context *node, const peer_hello *from);
-
-/* The index of the configuration entry that this node knows. */
-raft_index steering_configuration_index(const node_context *node);
-
 /* Whether every other member is connected. */
 bool steering_is_complete(const node_context *node);
 

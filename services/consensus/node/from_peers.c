@@ -121,7 +121,7 @@ static void on_remove_reply(void *arg, const peer_remove_reply *reply, rq_bytes 
 
 static peers_stranger on_stranger(void *arg, const peer_hello *from) {
         const parts *p = arg;
-        return steering_stranger(p->node, from);
+        return roster_judge_stranger(p->roster, from);
 }
 
 static void on_removed(void *arg, const peer_hello *from, raft_index configuration) {
@@ -182,7 +182,7 @@ static peer_lags own_lags(void *arg) {
 
 static raft_index configuration_index(void *arg) {
         const parts *p = arg;
-        return steering_configuration_index(p->node);
+        return roster_configuration_index(p->node);
 }
 
 static void log_range(void *arg, raft_index *ret_base, raft_index *ret_last) {

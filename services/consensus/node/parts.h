@@ -70,6 +70,7 @@
         PART(replication,      node, clocks, late_node, left_behind, old_copies, positions, retention, roster,         \
                                safety, stages, storage)                                                                \
         /* After it. The store gets entries before gateways hear of failures, or of a new state. */                    \
+        PART(roster,           node, left_behind, old_copies)                                                          \
         PART(former_address,   node, old_copies)                                                                       \
         PART(enrollment,       node, directory, former_address, join_auth, leader, old_copies, roster)                 \
         PART(feed,             node, digests, storage, stuck)                                                          \
@@ -105,7 +106,6 @@
         PART(member_alarms,    node)                                                                                   \
         PART(old_copies,       node, twins)                                                                            \
         PART(probes,           node)                                                                                   \
-        PART(roster,           node, left_behind, old_copies)                                                          \
         PART(size_limits,      node)                                                                                   \
         PART(stages,           node)                                                                                   \
         PART(twins,            node)

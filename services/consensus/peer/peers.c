@@ -347,7 +347,7 @@ remote *peers_admit(peers *p, const peer_hello *hello) {
                 return NULL;
         r->admitted = true;
         p->members[p->member_count++] = r;
-        rq_log_info("Node \"%s\" at %s knows of members that this node doesn't know yet: listening to it", r->node_id,
+        rq_log_info("Node \"%s\" at %s may be a member although this node doesn't list it: listening to it", r->node_id,
                     r->address);
         return r;
 }

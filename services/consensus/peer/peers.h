@@ -57,7 +57,7 @@ typedef struct peers_callbacks {
 typedef enum peers_stranger {
         PEERS_STRANGER_REFUSE,
         PEERS_STRANGER_REMOVED, /* it knows less than this node: tell it that it isn't a member any more */
-        PEERS_STRANGER_ADMIT,   /* it knows more than this node: listen to it until the list of members is set anew */
+        PEERS_STRANGER_ADMIT,   /* it may be a member after all: listen to it until the list of members is set anew */
 } peers_stranger;
 
 /* Whether a member is to be let in (starts.h). */

@@ -278,7 +278,7 @@ static rq_err take_turn(inbound *in, rq_bytes body, rq_bytes word) {
         rq_err r = peer_turn_decode(body, &from, &to);
         if (r < 0 || from != in->remote->id || to != in->p->id)
                 return RQ_EPROTO;
-        if (changes->on_turn != NULL && !in->remote->admitted)
+        if (changes->on_turn != NULL)
                 changes->on_turn(changes->arg, from, word);
         return RQ_OK;
 }
@@ -289,7 +289,7 @@ static rq_err take_backups(inbound *in, rq_bytes body) {
         rq_err r = peer_backups_decode(body, &said);
         if (r < 0 || said.from != in->remote->id || said.to != in->p->id)
                 return RQ_EPROTO;
-        if (changes->on_backups != NULL && !in->remote->admitted)
+        if (changes->on_backups != NULL)
                 changes->on_backups(changes->arg, &said);
         return RQ_OK;
 }
@@ -300,7 +300,7 @@ static rq_err take_safety(inbound *in, rq_bytes body) {
         rq_err r = peer_safety_decode(body, &said);
         if (r < 0 || said.from != in->remote->id || said.to != in->p->id)
                 return RQ_EPROTO;
-        if (changes->on_safety != NULL && !in->remote->admitted)
+        if (changes->on_safety != NULL)
                 changes->on_safety(changes->arg, &said);
         return RQ_OK;
 }
@@ -311,7 +311,7 @@ static rq_err take_horizon(inbound *in, rq_bytes body) {
         rq_err r = peer_horizon_decode(body, &message);
         if (r < 0 || message.from != in->remote->id || message.to != in->p->id)
                 return RQ_EPROTO;
-        if (changes->on_horizon != NULL && !in->remote->admitted)
+        if (changes->on_horizon != NULL)
                 changes->on_horizon(changes->arg, &message);
         return RQ_OK;
 }
@@ -323,7 +323,7 @@ static rq_err take_alarms(inbound *in, rq_bytes body, rq_bytes list) {
         rq_err r = peer_alarms_decode(body, &from, &to, &asks);
         if (r < 0 || from != in->remote->id || to != in->p->id)
                 return RQ_EPROTO;
-        if (changes->on_alarms != NULL && !in->remote->admitted)
+        if (changes->on_alarms != NULL)
                 changes->on_alarms(changes->arg, from, asks, list);
         return RQ_OK;
 }
@@ -422,6 +422,23 @@ static bool may_be_unlisted(uint16_t type) {
         }
 }
 
+/* Whether a node sends this type of frame to its members unasked. From a node that isn't listed it is ignored: closing
+ * the connection would cut this node off from a leader that it doesn't know yet. */
+static bool is_report(uint16_t type) {
+        switch (type) {
+        case PEER_ALARMS:
+        case PEER_BACKUPS:
+        case PEER_CLOCK:
+        case PEER_HORIZON:
+        case PEER_OBSTACLE:
+        case PEER_REFUTED:
+        case PEER_RELEASED:
+        case PEER_SAFETY:
+        case PEER_TURN: return true;
+        default: return false;
+        }
+}
+
 static rq_err take_outcomes(inbound *in, const peer_header *header, rq_bytes body, rq_bytes payload) {
         const peers_outcomes *to = &in->p->o.outcomes;
         const raft_id from = in->remote->id, self = in->p->id;
@@ -487,6 +504,12 @@ static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, 
                 return RQ_EPROTO;
         if (header->type == PEER_PING)
                 return take_ping(in, body);
+        if (in->remote->admitted && is_report(header->type))
+                return RQ_OK;
+        if (in->remote->admitted && !may_be_unlisted(header->type)) {
+                in->problem = "it isn't a member as far as this node knows, and may only vote and lead";
+                return RQ_EPROTO;
+        }
         if (header->type == PEER_TURN)
                 return take_turn(in, body, payload);
         if (header->type == PEER_BACKUPS)
@@ -497,10 +520,6 @@ static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, 
                 return take_horizon(in, body);
         if (header->type == PEER_ALARMS)
                 return take_alarms(in, body, payload);
-        if (in->remote->admitted && !may_be_unlisted(header->type)) {
-                in->problem = "it isn't a member as far as this node knows, and may only vote and lead";
-                return RQ_EPROTO;
-        }
         if (header->type == PEER_REMOVE || header->type == PEER_PROMOTE || header->type == PEER_DEMOTE)
                 return take_remove(in, (peer_type) header->type, body, payload);
         if (header->type == PEER_REMOVE_REPLY)

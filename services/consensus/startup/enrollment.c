@@ -240,7 +240,7 @@ void enrollment_on_join_reply(struct enrollment *e, const peer_hello *from, cons
  * otherwise: a removed node does nothing that it would have to take back. */
 void enrollment_on_removed(struct enrollment *e, const peer_hello *from, raft_index configuration) {
         if (node_is_unformed(e->node) || node_is_left_behind(e->node) || node_leads(e->node) ||
-            configuration < steering_configuration_index(e->node))
+            configuration < roster_configuration_index(e->node))
                 return;
         if (!node_is_removed(e->node)) {
                 rq_log_event(LOG_WARNING, RQ_MSG_REMOVED,

@@ -175,9 +175,14 @@ static void test_who_knows_more_is_admitted(void **state) {
         /* It may lead: its messages come through, and answers get there, too. */
         const raft_message m = heartbeat(w, 2, 0), back = heartbeat(w, 0, 2);
         RUN_UNTIL(w, all_up(w));
+        const uint32_t downs = w->n[2].downs;
+        /* What every leader reports does not end the connection. */
+        const peer_clock clock = { .from = w->n[2].id, .to = w->n[0].id, .wall_us = 1 };
+        assert_int_equal(peers_send_clock(w->n[2].peers, &clock), RQ_OK);
         assert_int_equal(peers_send(w->n[2].peers, &m), RQ_OK);
         assert_int_equal(peers_send(w->n[0].peers, &back), RQ_OK);
         RUN_UNTIL(w, w->n[0].heartbeats == 1 && w->n[2].heartbeats == 1);
+        assert_int_equal(w->n[2].downs, downs);
         /* The list is set without it: what it knew is known now, and it isn't in it. */
         w->n[0].stranger = PEERS_STRANGER_REFUSE;
         assert_int_equal(peers_set_members(w->n[0].peers, &two), RQ_OK);
