@@ -1,9 +1,7 @@
 #include "base/rng.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "base/assert.h"
 
@@ -18,18 +16,6 @@ uint64_t rq_rng_below(rq_rng *rng, uint64_t bound) {
         rq_assert(bound > 0);
         __extension__ typedef unsigned __int128 wide;
         return (uint64_t) ((wide) rq_rng_next(rng) * bound >> 64);
-}
-
-void rq_random_bytes(void *data, size_t size) {
-        uint8_t *p = data;
-        while (size > 0) {
-                ssize_t n = getrandom(p, size, 0);
-                if (n < 0 && errno == EINTR)
-                        continue;
-                rq_assert(n > 0);
-                p += n;
-                size -= (size_t) n;
-        }
 }
 
 rq_uuid rq_uuid_random(void) {

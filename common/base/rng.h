@@ -1,4 +1,4 @@
-/* Seeded generator (splitmix64), and the only getrandom(). */
+/* Seeded generator (splitmix64), and random bytes from the kernel. */
 #ifndef RQ_BASE_RNG_H
 #define RQ_BASE_RNG_H
 

@@ -20,8 +20,8 @@ target_link_libraries(rq_consensus_io PUBLIC rq_base rq_folder rq_loop rq_proto 
 rq_consensus_library(rq_consensus_peer peer)
 target_link_libraries(rq_consensus_peer PUBLIC rq_consensus_core rq_loop rq_log rq_tls PRIVATE PkgConfig::OPENSSL PkgConfig::SODIUM Threads::Threads)
 
-rq_consensus_library(rq_consensus_parts node status leadership startup requests replication admission storage membership
-                     compare snapshot witness cluster context)
+rq_consensus_library(rq_consensus_parts commands node status leadership startup requests replication admission storage
+                     membership compare snapshot witness cluster context)
 target_sources(rq_consensus_parts PRIVATE service.c)
 target_link_libraries(rq_consensus_parts PUBLIC rq_consensus_core rq_consensus_io rq_consensus_peer rq_config rq_ipc rq_log rq_service
                       PRIVATE rq_json rq_share_report rq_users PkgConfig::JANSSON PkgConfig::OPENSSL)

@@ -3,10 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cleanup.h"
+#include "commands/recover.h"
+#include "commands/restore.h"
 #include "log/log.h"
 #include "membership/join_check.h"
 #include "membership/recovery.h"
-#include "membership/restored.h"
 #include "service.h"
 #include "service/service.h"
 #include "startup/directory.h"
@@ -100,6 +102,7 @@ static rq_err start(rq_service *service, void **ret_state) {
 
 /* argv is NULL for the check of a running service, which must not block. */
 static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
         consensus_config c;
         rq_tls *tls = NULL;
         rq_err r = consensus_config_read(config, &c);
@@ -108,7 +111,7 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
         if (r >= 0 && argv != NULL)
                 r = join_check(config, &c, tls, problem);
         if (argv != NULL)
-                recovery_check_file(rq_config_data_dir(config));
+                rq_program_check_warn(recovery_check_file(rq_config_data_dir(config), &warning));
         (void) rq_tls_free(tls);
         return r;
 }

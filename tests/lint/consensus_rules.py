@@ -5,12 +5,17 @@ import re
 
 TABLE = "node/parts.h"
 COMMENT = re.compile(r"/\*.*?\*/", re.S)
+KERNEL_CALLS = ("open|openat|fopen|opendir|fdopendir|stat|fstatat|faccessat|mkdirat|renameat2?|unlinkat|fsync|fdatasync|f?statvfs|"
+                "socket|connect|getaddrinfo|eventfd|pthread_create|clock_gettime|getrandom")
+PORTS = ("io/log_io.c", "io/log_spare.c", "io/log_writer.c", "peer/peer_resolve.c", "peer/peer_socket.c")
+BEFORE_THE_NODE = ("main.c", "commands/", "membership/join_check.c")
 # The files that may do what the pattern finds, by the beginning of their paths.
 RESERVED = [
     (r"\b(?:struct (?:parts|consensus)\b|(?:parts|consensus) \*)", ("node/", "service.", "main."),
      f"only node/ sees the whole node: name the parts that you need in {TABLE}"),
     (r"(?:->|\w\.)lifecycle(?:\.\w+)? *=(?!=)", (), "only lifecycle_advance() changes the lifecycle"),
     (r"\brefusal_set\(", ("admission/",), "only admission/ refuses a request"),
+    (rf"(?<![\w.>])(?:{KERNEL_CALLS})\(", PORTS + BEFORE_THE_NODE, "use a port: the simulator cannot replace the kernel"),
 ]
 
 

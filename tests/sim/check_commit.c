@@ -15,7 +15,7 @@ typedef struct holders { const world *w; raft_index index; uint64_t chain; } hol
 
 static uint64_t holds(void *arg, raft_id id) {
         const holders *h = arg;
-        const sim_node *n = world_node_of(h->w, id);
+        const sim_node *n = checks_holder(h->w, id);
         return n != NULL && n->durable >= h->index && (node_chain(n, h->index) == h->chain ||
                                                        h->index <= n->shadow_base);
 }
@@ -41,7 +41,8 @@ static void learn(world *w, const sim_node *n, raft_index index) {
         if (new.request != 0)
                 check_request_committed(w, index, new.request);
         if (new.kind == RECORD_CONFIGURATION)
-                check_configuration_committed(w, new.chain);
+                check_configuration_committed(w, index, new.chain);
+        w->checks.has_latest_feature |= new.kind == RECORD_SQL && new.request == 0;
 }
 
 void check_commit(world *w, const sim_node *n, raft_index from, raft_index to) {

@@ -4,15 +4,14 @@
  * this is on the disk. */
 #include "core/membership.h"
 #include "io/base_file.h"
-#include "shell.h"
 #include "world.h"
 
 /* The store may switch from now on, and a start after that must know where the log continues. */
 void check_install_ordered(world *w, const sim_node *n) {
-        const node_context *c = &n->shell->c;
+        const node_context *c = node_parts(n)->node;
         base_file found = {0};
         const rq_err r = base_file_load(c->o.io, c->o.dir_fd, &found);
-        if (r >= 0 && found.index != snapshot_receipt_base(n->shell->receipt)->index)
+        if (r >= 0 && found.index != snapshot_receipt_base(node_parts(n)->snapshot_receipt)->index)
                 world_fail(w, "install", "node %u has its store switch before its disk has the snapshot's base",
                            n->number);
         base_file_done(&found);
@@ -50,6 +49,15 @@ static bool same_configuration(const log_recovered *log, const raft_configuratio
         return true;
 }
 
+/* A sender that has joined, or was recovered, knows no earlier members than those that it began with. */
+static bool has_right_configuration(const world *w, const log_recovered *log) {
+        bool is_right = same_configuration(log, checks_configuration_at(w, log->base_index));
+        for (raft_index i = log->base_index + 1; w->o.mode == WORLD_LIFE && i <= checks_commit(w); i++)
+                if (checks_committed(w, i)->kind == RECORD_CONFIGURATION)
+                        is_right |= same_configuration(log, checks_configuration_at(w, i));
+        return is_right || w->checks.is_recovering;
+}
+
 /* The node's shadow is still of the log that it had. */
 void check_rebased(world *w, const sim_node *n, const log_recovered *log) {
         const raft_index base = log->base_index;
@@ -80,7 +88,7 @@ void check_rebased(world *w, const sim_node *n, const log_recovered *log) {
                 world_fail(w, "install",
                            "node %u: its log begins anew behind index %lu, which it had, and gives up what follows",
                            n->number, (unsigned long) base);
-        if (!same_configuration(log, checks_configuration_at(w, base)))
+        if (!has_right_configuration(w, log))
                 world_fail(w, "install",
                            "node %u: its log begins anew behind index %lu with another configuration than held there",
                            n->number, (unsigned long) base);

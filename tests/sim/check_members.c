@@ -62,7 +62,13 @@ static const known_configuration *find(const world *w, uint64_t chain) {
         return NULL;
 }
 
-void check_configuration_seen(world *w, uint64_t chain, rq_bytes body) {
+void checks_add_key(world *w, const membership_key *key) {
+        const size_t size = w->checks.keys.size;
+        if (size == 0 || memcmp(w->checks.keys.data + size - sizeof *key, key, sizeof *key) != 0)
+                rq_assert(rq_buf_append(&w->checks.keys, key, sizeof *key) >= 0);
+}
+
+void check_configuration_seen(world *w, raft_index index, uint64_t chain, rq_bytes body) {
         membership members;
         known_configuration new = { .chain = chain };
         if (find(w, chain) != NULL)
@@ -72,15 +78,20 @@ void check_configuration_seen(world *w, uint64_t chain, rq_bytes body) {
                 return;
         }
         membership_to_configuration(&members, &new.value);
+        if (members.key.kind == MEMBERSHIP_KEY_SECRET)
+                checks_add_key(w, &members.key);
+        check_new_configuration(w, index, &new.value);
         rq_assert(rq_buf_append(&w->checks.configurations, &new, sizeof new) >= 0);
 }
 
-void check_configuration_committed(world *w, uint64_t chain) {
+void check_configuration_committed(world *w, raft_index index, uint64_t chain) {
         const known_configuration *before = find(w, w->checks.configuration), *now = find(w, chain);
         rq_assert(now != NULL);
-        if (before != NULL && !intersect(&before->value, &now->value))
+        if (before != NULL && !w->checks.is_recovering && !intersect(&before->value, &now->value))
                 world_fail(w, "members", "two configurations in a row have majorities without a common member");
         w->checks.configuration = chain;
+        w->checks.configuration_index = index;
+        w->checks.is_recovering &= index <= w->checks.recovered_index;
 }
 
 const raft_configuration *checks_configuration(const world *w) {
@@ -97,6 +108,17 @@ const raft_configuration *checks_configuration_at(const world *w, raft_index ind
                 return known != NULL ? &known->value : NULL;
         }
         return NULL;
+}
+
+raft_index checks_listed_since(const world *w, raft_id id) {
+        for (raft_index index = 1; index <= checks_commit(w); index++) {
+                const known_configuration *known = checks_committed(w, index)->kind == RECORD_CONFIGURATION
+                                                           ? find(w, checks_committed(w, index)->chain) : NULL;
+                for (uint32_t i = 0; known != NULL && i < known->value.count; i++)
+                        if (known->value.members[i].id == id)
+                                return index;
+        }
+        return 0;
 }
 
 bool checks_is_member(const world *w, raft_id id) {

@@ -2,7 +2,9 @@
  * read on each node, then equal logs and stores and nobody who waits. */
 #include "world.h"
 
-static bool usable(const world *w, const sim_node *n) { return !n->broken && checks_is_member(w, n->id); }
+static bool usable(const world *w, const sim_node *n) {
+        return !n->broken && !n->outside && checks_is_member(w, n->id);
+}
 
 static bool one_leader(const world *w) {
         unsigned leaders = 0;
@@ -74,7 +76,7 @@ static bool settled(const world *w) {
                     n->store.now.applied != checks_commit(w) ||
                     n->durable != node_shadow_last(n) || n->durable != checks_commit(w))
                         return false;
-                if (stuck_is_here(n->shell->stuck))
+                if (stuck_is_here(node_parts(n)->stuck))
                         return false;
                 if (first != NULL && first->store.now.digest != n->store.now.digest)
                         return false;
@@ -91,7 +93,7 @@ bool check_progress(world *w) {
                 check_requests_at_end(w);
                 return true; /* too few are left: safety was all that could be asked */
         }
-        if (!one_leader(w) || !served(w) || !(w->faults.quiet || healed(w)))
+        if (!operator_has_finished(w) || !one_leader(w) || !served(w) || !(w->faults.quiet || healed(w)))
                 return false;
         w->faults.quiet = true; /* clients ask no more */
         if (!settled(w))

@@ -33,7 +33,7 @@ void check_result(world *w, uint64_t number, const sim_request *r, bool counts) 
                                    (unsigned long) number, (unsigned long) r->index, (unsigned long) r->floor);
                 return;
         }
-        /* A node that comes to something else serves it until that is known: shell_is_refuted(). */
+        /* A node that comes to something else serves it until that is known: node_is_refuted(). */
         if (r->index > checks_commit(w) || value_at(w, r->place, r->index) != (r->value & ~STORE_ODD_VALUE))
                 world_fail(w, "linearizability", "read %lu of register %u at index %lu sees %lu",
                            (unsigned long) number, r->place,

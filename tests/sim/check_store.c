@@ -70,14 +70,16 @@ void check_store_died(world *w, const sim_node *n) { w->nodes[n->number]->distur
 /* Only what is wrong is given up; and nobody gets it who needs a database. */
 void check_set_aside(world *w, const sim_node *n) {
         w->checks.set_aside++;
-        if (!n->store.now.odd && !w->checks.spread)
+        if (!n->store.now.odd && n->store.now.corruption == 0 && !w->checks.spread)
                 world_fail(w, "differing",
                            "node %u sets its database aside, in which every entry has come to what it should",
                            n->number);
 }
 
-void check_database_offered(world *w, const sim_node *n) {
-        if (shell_is_refuted(n))
+void check_database_offered(world *w, const sim_node *n, const store_state *image, bool is_verified) {
+        if (node_is_refuted(n))
                 world_fail(w, "differing",
                            "node %u offers its database, which it knows to differ from that of a majority", n->number);
+        if (is_verified && image->corruption != 0)
+                world_fail(w, "source check", "node %u offers a corrupt database as verified", n->number);
 }

@@ -5,7 +5,7 @@
 /* Up to where both full founders have the log. UINT64_MAX if who they are may change. */
 static raft_index full_voters_hold(const world *w) {
         raft_index all = UINT64_MAX;
-        if (w->faults.weights[FAULT_CONFIGURE] > 0 || w->o.mode == WORLD_DUEL)
+        if (w->faults.weights[FAULT_CONFIGURE] > 0 || w->o.mode == WORLD_DUEL || w->o.mode == WORLD_LIFE)
                 return all;
         for (unsigned i = 0; i < w->founder_count; i++) {
                 const sim_node *n = w->nodes[i];

@@ -6,6 +6,7 @@
 
 #include "base/table.h"
 #include "core/driver.h"
+#include "core/membership.h"
 #include "io/log_recover.h"
 #include "peer/peer_outcomes.h"
 #include "store.h"
@@ -43,6 +44,13 @@ typedef struct checks {
         bool spread;             /* one that differed, before anybody knew it: who is right isn't known any more */
         uint64_t late_leaders;   /* of them, when the first elections were long over */
         uint64_t witness_terms;  /* in which the witness led */
+        raft_index configuration_index; /* of the one that was committed last */
+        rq_buf retired;          /* sim_node: the identities and logs of disks that are gone */
+        rq_buf keys;             /* membership_key: for the entries of witnesses */
+        bool has_latest_feature; /* an entry that needs it was committed */
+        /* A forced recovery kept the log up to recovered_index. Its members are in no entry until committed. */
+        raft_index recovered_index;
+        bool is_recovering;
 } checks;
 
 void checks_done(checks *c);
@@ -60,12 +68,14 @@ void check_state(world *w, const sim_node *n);
 void check_commit(world *w, const sim_node *n, raft_index from, raft_index to);
 
 /* check_members.c: majorities of configurations that follow each other intersect. */
-void check_configuration_seen(world *w, uint64_t chain, rq_bytes body);
-void check_configuration_committed(world *w, uint64_t chain);
+void check_configuration_seen(world *w, raft_index index, uint64_t chain, rq_bytes body);
+void checks_add_key(world *w, const membership_key *key);
+void check_configuration_committed(world *w, raft_index index, uint64_t chain);
 /* The one that was committed last; NULL: none yet. */
 const raft_configuration *checks_configuration(const world *w);
 /* The one that was committed last up to index. NULL: none. */
 const raft_configuration *checks_configuration_at(const world *w, raft_index index);
+raft_index checks_listed_since(const world *w, raft_id id); /* the first committed one that has it; 0: none */
 bool checks_is_member(const world *w, raft_id id);
 bool check_is_quorum(const raft_configuration *c, uint64_t (*holds)(void *arg, raft_id id), void *arg);
 
@@ -87,7 +97,16 @@ void check_store_applied(world *w, const sim_node *n, const record_header *heade
 void check_obstacle_sent(world *w, const sim_node *n, const peer_obstacle *sent);
 void check_store_died(world *w, const sim_node *n);
 void check_set_aside(world *w, const sim_node *n);
-void check_database_offered(world *w, const sim_node *n);
+void check_database_offered(world *w, const sim_node *n, const store_state *image, bool is_verified);
+
+/* check_life.c: members come and go by the rules. */
+const sim_node *checks_holder(const world *w, raft_id id); /* also a retired one. NULL: unknown */
+void check_new_configuration(world *w, raft_index index, const raft_configuration *c);
+void check_feature_level(world *w, const sim_node *n, raft_index index);
+void check_received(world *w, const sim_node *n, const raft_message *m, rq_err result);
+void check_told_old_copy(world *w, const sim_node *n, unsigned by);
+/* All nodes are off. From now on only this node's log counts, and later entries are lost. */
+void checks_recover(world *w, const sim_node *survivor);
 
 /* check_witness.c: a witness keeps what a full voter lacks. */
 void check_witness_state(world *w, const sim_node *n);

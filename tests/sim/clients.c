@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "world.h"
+#include "ports/ports.h"
 
 enum { CLIENTS_WHEN_HEALED = 12 }; /* more may keep the connections so busy that who is behind stays there */
 enum { GRACE_US = 1500000 }; /* behind its deadline a request is answered, unless something is down */
@@ -52,27 +52,25 @@ static void finish(world *w, uint64_t number, request_state state) {
         plan_client(w, r->client, world_random(w, 2 * pause_us + 1));
 }
 
-static rq_err propose(world *w, sim_node *n, uint64_t number, const sim_request *r, uint64_t deadline_us) {
-        uint8_t body[32768] = {0};
-        size_t size = REQUEST_BYTES + world_random(w, w->tuning.body_bytes);
-        request_encode(body, &(request_body) { .number = number, .node = n->number, .gateway = n->gateway,
-                .place = r->place });
-        const driver_proposal proposal = {
-                .from = { .gateway = n->gateway, .request_id = number }, .kind = RECORD_SQL, .deadline_us = deadline_us,
-                .step_budget = 1,
-        };
-        rq_err err = node_admit(n, size);
-        return err < 0 ? err : driver_propose(n->driver, &proposal, rq_bytes_of(body, size));
-}
-
-static rq_err read(sim_node *n, uint64_t number, const sim_request *r, uint64_t deadline_us) {
-        uint8_t query[REQUEST_BYTES];
-        request_encode(query, &(request_body) { .number = number, .node = n->number, .gateway = n->gateway,
-                .place = r->place });
-        rq_err err = r->level == DRIVER_READ_STRONG ? node_admit(n, 0) : RQ_OK;
-        return err < 0 ? err : driver_read(n->driver, (request_origin) { .gateway = n->gateway, .request_id = number },
-                                           r->level,
-                                           deadline_us, 0, rq_bytes_of(query, sizeof query));
+static void send_request(world *w, sim_node *n, uint64_t number, const sim_request *r) {
+        static const Rq__ReadLevel levels[] = { [DRIVER_READ_WEAK] = RQ__READ_LEVEL__LEVEL_WEAK,
+                                                [DRIVER_READ_LINEARIZABLE] = RQ__READ_LEVEL__LEVEL_LINEARIZABLE,
+                                                [DRIVER_READ_STRONG] = RQ__READ_LEVEL__LEVEL_STRONG };
+        static uint8_t payload[32768];
+        Rq__Propose propose = RQ__PROPOSE__INIT;
+        Rq__Read read = RQ__READ__INIT;
+        request_encode(payload,
+                       &(request_body) { .number = number, .node = n->number, .gateway = n->gateway,
+                                         .place = r->place });
+        propose.kind = RECORD_SQL;
+        propose.step_budget = 1;
+        propose.timeout_us = read.timeout_us = w->tuning.timeout_us * w->tuning.pace; /* by the node's own clock */
+        read.level = levels[r->level];
+        if (r->write)
+                port_gateway_send(w, n, IPC_PROPOSE, number, &propose.base,
+                                  rq_bytes_of(payload, REQUEST_BYTES + world_random(w, w->tuning.body_bytes)));
+        else
+                port_gateway_send(w, n, IPC_READ, number, &read.base, rq_bytes_of(payload, REQUEST_BYTES));
 }
 
 uint64_t clients_ask(world *w, unsigned node_number, bool write, driver_read_level level, uint32_t client) {
@@ -94,25 +92,16 @@ uint64_t clients_ask(world *w, unsigned node_number, bool write, driver_read_lev
                 c->reads++;
         if (client != CLIENT_NONE)
                 ((uint64_t *) (void *) c->busy.data)[client] = number;
-        if (!n->up) {
+        if (!n->up || n->outside) {
                 finish(w, number, REQUEST_REFUSED);
                 return number;
         }
-        /* Longer or shorter by the node's own clock. */
-        uint64_t deadline_us = node_now_us(w, n) + w->tuning.timeout_us;
-        rq_err err = write ? propose(w, n, number, &new, deadline_us) : read(n, number, &new, deadline_us);
-        world_trace(w, (trace_record) {
-                .event = write ? TRACE_WRITE : TRACE_READ, .node = (uint8_t) node_number, .peer = TRACE_NOBODY,
-                .index = number,
-                .count = (uint64_t) level, .note = err < 0 ? rq_err_text(err) : NULL,
-        });
-        if (err < 0) {
-                finish(w, number, REQUEST_REFUSED);
-                return number;
-        }
-        world_plan(w, w->tuning.timeout_us + GRACE_US, (event) { .type = EVENT_OVERDUE, .node = TRACE_NOBODY,
-                .number = number });
-        node_plan_turn(w, n);
+        world_trace(w, (trace_record) { .event = write ? TRACE_WRITE : TRACE_READ, .node = (uint8_t) node_number,
+                                        .peer = TRACE_NOBODY, .index = number, .count = (uint64_t) level });
+        send_request(w, n, number, &new);
+        if (clients_request(w, number)->state == REQUEST_PENDING)
+                world_plan(w, w->tuning.timeout_us + GRACE_US,
+                           (event) { .type = EVENT_OVERDUE, .node = TRACE_NOBODY, .number = number });
         return number;
 }
 
@@ -121,10 +110,10 @@ void clients_on_client(world *w, const event *e) {
         if (w->healed && (w->faults.quiet || client >= CLIENTS_WHEN_HEALED))
                 return;
         unsigned node_number = (unsigned) world_random(w, w->node_count);
-        if (w->nodes[node_number]->witness)
-                node_number = (unsigned) world_random(w, 2);
         if (w->duels.on && world_chance(w, 400))
                 node_number = w->duels.target;
+        if (w->nodes[node_number]->witness) /* it has no gateway */
+                node_number = (unsigned) world_random(w, 2);
         const sim_node *n = w->nodes[node_number];
         if (n->paused_until_us > w->now_us) {
                 plan_client(w, client, n->paused_until_us - w->now_us + world_random(w, 1000));
@@ -163,16 +152,15 @@ void clients_on_result(world *w, sim_node *n, const event *e) {
         } else if (r->node == n->number && e->tag == n->gateway) {
                 check_second_answer(w, e->number, r);
         }
-        free(e->data);
 }
 
-void clients_answer(world *w, sim_node *n, const answer *a) {
+static void take_answer(world *w, sim_node *n, const answer *a) {
         sim_request *r = clients_request(w, a->to.request_id);
         world_trace(w, (trace_record) {
                 .event = TRACE_ANSWER, .node = (uint8_t) n->number, .peer = TRACE_NOBODY, .index = a->to.request_id,
-                .count = a->outcome, .note = a->text,
+                .count = a->outcome,
         });
-        if (r == NULL || a->to.gateway != n->gateway) {
+        if (r == NULL || r->node != n->number) {
                 world_fail(w, "requests", "node %u answers a request %lu that nobody waits for", n->number,
                            (unsigned long) a->to.request_id);
                 return;
@@ -191,6 +179,32 @@ void clients_answer(world *w, sim_node *n, const answer *a) {
         check_answer(w, a->to.request_id, r, a);
         if (a->outcome == OUTCOME_COMMITTED)
                 clients_see(w, a->index);
+}
+
+void clients_on_failed(world *w, sim_node *n, const ipc_frame *frame) {
+        if (frame->request_id == 0 || frame->request_id == CLIENTS_UNTRACKED) /* 0: a node says that it stops */
+                return;
+        Rq__RequestFailed *body = rq__request_failed__unpack(NULL, frame->body.size, frame->body.data);
+        rq_assert(body != NULL);
+        if (w->o.trace_out != NULL)
+                (void) fprintf(w->o.trace_out, "# request %lu: %s\n", (unsigned long) frame->request_id, body->text);
+        take_answer(w, n, &(answer) { .to.request_id = frame->request_id, .outcome = (answer_outcome) body->outcome,
+                                      .index = body->index });
+        rq__request_failed__free_unpacked(body, NULL);
+}
+
+void clients_forget_after(world *w, raft_index kept) {
+        clients *c = &w->clients;
+        for (uint64_t number = c->requests.size / sizeof(sim_request); number > 0; number--) {
+                sim_request *r = clients_request(w, number);
+                if (r->committed > kept || r->state == REQUEST_DROPPED) /* a survivor may still have it */
+                        r->state = REQUEST_LOST;
+                if (r->committed > kept)
+                        r->committed = 0;
+        }
+        c->seen = c->seen < kept ? c->seen : kept;
+        for (unsigned i = 0; i < STORE_NAMED; i++)
+                c->named_seen[i] = c->named_seen[i] < kept ? c->named_seen[i] : 0;
 }
 
 void clients_on_overdue(world *w, const event *e) {

@@ -37,6 +37,7 @@ typedef struct sim_request {
 } sim_request;
 
 enum { CLIENT_NONE = UINT32_MAX };
+#define CLIENTS_UNTRACKED UINT64_MAX /* the request ID of the operator, who looks at the cluster instead */
 
 typedef struct clients {
         rq_buf requests;           /* request; number 1 is the first */
@@ -62,7 +63,9 @@ void clients_see(world *w, raft_index index);
 void clients_on_client(world *w, const event *e);
 void clients_on_result(world *w, sim_node *n, const event *e);
 void clients_on_overdue(world *w, const event *e);
-void clients_answer(world *w, sim_node *n, const answer *a);
+void clients_on_failed(world *w, sim_node *n, const ipc_frame *frame); /* REQUEST_FAILED */
+/* A forced recovery gives up the entries after this one. */
+void clients_forget_after(world *w, raft_index kept);
 /* The gateway's connection is gone: nobody answers what it has asked. */
 void clients_gateway_gone(world *w, sim_node *n);
 

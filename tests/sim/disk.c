@@ -9,7 +9,6 @@
 
 enum {
         SECTOR_BYTES = 512,
-        NAME_BYTES   = 40,
         FD_BASE      = 1 << 28, /* no descriptor of the kernel */
 };
 
@@ -30,12 +29,12 @@ typedef struct file {
         bool named;
 } file;
 
-typedef struct directory_name { char name[NAME_BYTES]; int inode; } directory_name;
+typedef struct directory_name { char name[DISK_NAME_BYTES]; int inode; } directory_name;
 /* What a name was before a change that isn't durable; changes of one call share its number. */
-typedef struct name_change { char name[NAME_BYTES]; int inode; uint32_t call; } name_change;
+typedef struct name_change { char name[DISK_NAME_BYTES]; int inode; uint32_t call; } name_change;
 
 struct disk {
-        log_io io;
+        log_io io, read_only;
         rq_rng *rng;
         file *files;
         int file_count;
@@ -142,7 +141,7 @@ static void set_name(disk *d, const char *name, int inode) {
                 return;
         }
         if (found == NULL) {
-                rq_assert(strlen(name) < NAME_BYTES);
+                rq_assert(strlen(name) < DISK_NAME_BYTES);
                 if (d->name_count == d->name_capacity) {
                         d->name_capacity = d->name_capacity == 0 ? 32 : 2 * d->name_capacity;
                         d->names = grown(d->names, d->name_capacity * sizeof *d->names);
@@ -169,6 +168,8 @@ static void change_name(disk *d, const char *name, int inode) {
 static int disk_open(void *arg, int dir_fd, const char *name, int flags) {
         disk *d = arg;
         (void) dir_fd;
+        if ((flags & O_DIRECTORY) != 0)
+                return DISK_DIRECTORY_FD;
         const directory_name *found = find_name(d, name);
         if (found != NULL) {
                 file *f = &d->files[found->inode];
@@ -319,7 +320,8 @@ static int disk_list(void *arg, int dir_fd, log_io_name_fn each, void *each_arg)
         (void) dir_fd;
         size_t count = d->name_count;
         directory_name *names = grown(NULL, (count + 1) * sizeof *names); /* each may change them */
-        memcpy(names, d->names, count * sizeof *names);
+        if (count > 0)
+                memcpy(names, d->names, count * sizeof *names);
         for (size_t i = 0; i < count; i++)
                 each(each_arg, names[i].name);
         free(names);
@@ -332,6 +334,25 @@ static int64_t disk_free_bytes(void *arg, int dir_fd) {
         return d->full ? 0 : (int64_t) 1 << 40;
 }
 
+/* Files have no times, and nothing else asks. */
+static int disk_stat(void *arg, int dir_fd, const char *name, struct stat *ret_stat) {
+        (void) arg, (void) dir_fd, (void) name, (void) ret_stat;
+        return failed(ENOSYS);
+}
+
+static ssize_t ignore_write(void *arg, int fd, const struct iovec *iov, int count, off_t offset) {
+        size_t size = 0;
+        (void) arg, (void) fd, (void) offset;
+        for (int i = 0; i < count; i++)
+                size += iov[i].iov_len;
+        return (ssize_t) size;
+}
+
+static int ignore_sync(void *arg, int fd) {
+        (void) arg, (void) fd;
+        return 0;
+}
+
 disk *disk_new(rq_rng *rng) {
         disk *d = calloc(1, sizeof *d);
         if (d == NULL)
@@ -342,8 +363,10 @@ disk *disk_new(rq_rng *rng) {
                 .open = disk_open, .pwritev = disk_pwritev, .pread = disk_pread, .fdatasync = disk_fdatasync,
                 .fsync = disk_fsync,
                 .fallocate = disk_fallocate, .rename = disk_rename, .unlink = disk_unlink, .list = disk_list,
-                .free_bytes = disk_free_bytes, .arg = d,
+                .free_bytes = disk_free_bytes, .stat = disk_stat, .arg = d,
         };
+        d->read_only = (log_io) { .open = disk_open, .pwritev = ignore_write, .pread = disk_pread,
+                                  .fdatasync = ignore_sync, .fsync = ignore_sync, .list = disk_list, .arg = d };
         return d;
 }
 
@@ -360,6 +383,27 @@ disk *disk_free(disk *d) {
 }
 
 const log_io *disk_io(disk *d) { return &d->io; }
+const log_io *disk_io_read_only(disk *d) { return &d->read_only; }
+
+void disk_put(disk *d, const char *name, rq_bytes content) {
+        const bool full = d->full, fail_sync = d->fail_sync, fail_write = d->fail_write;
+        d->full = d->fail_sync = d->fail_write = false;
+        rq_assert(log_io_replace(&d->io, DISK_DIRECTORY_FD, name, content) >= 0);
+        d->full = full;
+        d->fail_sync = fail_sync;
+        d->fail_write = fail_write;
+}
+
+disk *disk_copy(const disk *d) {
+        disk *copy = disk_new(d->rng);
+        rq_assert(copy != NULL);
+        for (size_t i = 0; i < d->name_count; i++) {
+                const file *f = &d->files[d->names[i].inode];
+                disk_put(copy, d->names[i].name, rq_bytes_of(f->data, f->size));
+        }
+        return copy;
+}
+
 void disk_die_after(disk *d, uint32_t effects) { d->effects_left = effects; }
 bool disk_is_dead(const disk *d) { return d->effects_left == 0; }
 void disk_revive(disk *d) { d->effects_left = UINT32_MAX; }

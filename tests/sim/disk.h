@@ -1,6 +1,7 @@
 /* A disk in memory behind log_io: what is written is in the page cache until a
  * sync, and a power cut keeps any part of the rest, sector by sector; names are
- * kept in order, as a journal does. Never closes a descriptor: log_io has no close.
+ * kept in order, as a journal does. It has one directory, which is also "../raft". Never
+ * closes a descriptor: log_io has no close.
  *
  * Effects can be counted down, so that a machine dies between any two of them. */
 #ifndef RQ_SIM_DISK_H
@@ -9,12 +10,19 @@
 #include "base/rng.h"
 #include "io/log_io.h"
 
+enum { DISK_NAME_BYTES = 64, DISK_DIRECTORY_FD = (1 << 28) - 1 /* no descriptor of the kernel */ };
+
 typedef struct disk disk;
 
 /* rng: borrowed. NULL: out of memory. */
 disk *disk_new(rq_rng *rng);
 disk *disk_free(disk *d);
 const log_io *disk_io(disk *d);
+const log_io *disk_io_read_only(disk *d); /* for the checkers: it meets no fault, and ignores writes */
+/* Of a disk that had a power cut last. */
+disk *disk_copy(const disk *d);
+/* Writes a file durably, whatever faults are set. */
+void disk_put(disk *d, const char *name, rq_bytes content);
 
 /* After so many more effects everything fails and has none, until disk_revive(). */
 void disk_die_after(disk *d, uint32_t effects);

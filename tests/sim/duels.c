@@ -1,6 +1,7 @@
 #include "duels.h"
 
 #include "core/membership.h"
+#include "preformed.h"
 #include "world.h"
 
 static void plan_step(world *w, uint64_t after_us) {
@@ -54,8 +55,7 @@ static void play_transfer(world *w) {
         duels *d = &w->duels;
         switch (d->step++) {
         case 0:
-                (void) driver_transfer(w->nodes[d->target]->driver, w->nodes[d->rival]->id);
-                node_plan_turn(w, w->nodes[d->target]);
+                faults_transfer(w, w->nodes[d->target], w->nodes[d->rival]->id);
                 plan_step(w, hops(w, 3));
                 break;
         case 1:
@@ -148,7 +148,7 @@ static void play_older_term(world *w) {
 }
 
 static void configure(world *w, unsigned by, unsigned only_voter) {
-        const membership *now = driver_membership(w->nodes[by]->driver, NULL);
+        const membership *now = w->nodes[by]->up ? driver_membership(w->nodes[by]->driver, NULL) : NULL;
         if (now == NULL || now->joint)
                 return;
         membership target = *now;
@@ -157,8 +157,7 @@ static void configure(world *w, unsigned by, unsigned only_voter) {
                 target.members[i].voter = only_voter == w->node_count ||
                         rq_uuid_equal(&target.members[i].disk_uuid, &w->nodes[only_voter]->disk_uuid);
         }
-        (void) driver_configure(w->nodes[by]->driver, &target);
-        node_plan_turn(w, w->nodes[by]);
+        (void) preformed_configure(w, w->nodes[by], &target);
 }
 
 /* It has logged that it is no voter any more, and doesn't know yet that this is committed. */
@@ -231,8 +230,7 @@ static void change_learner(world *w) {
                 target.members[target.count++].voter = false;
         }
         if (faults_may_configure(w, w->nodes[leader], &target))
-                (void) driver_configure(w->nodes[leader]->driver, &target);
-        node_plan_turn(w, w->nodes[leader]);
+                (void) preformed_configure(w, w->nodes[leader], &target);
 }
 
 static void play_late_member(world *w) {
@@ -253,7 +251,7 @@ static void play_late_member(world *w) {
 
 /* The leader's log doesn't have any more what this one needs. */
 static bool is_left_behind(const world *w, unsigned leader, unsigned node) {
-        const log_catalog *catalog = &w->nodes[leader]->catalog;
+        const log_catalog *catalog = storage_catalog(node_parts(w->nodes[leader])->storage);
         return catalog->segment_count > 0 &&
                catalog->segments[0].header.first_index > node_shadow_last(w->nodes[node]) + 1;
 }

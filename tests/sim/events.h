@@ -7,13 +7,14 @@
 #include <stdint.h>
 
 typedef enum event_type {
-        EVENT_TURN,    /* a node's loop: end of a wake-up */
-        EVENT_TIMER,   /* a node's timer */
-        EVENT_DISK,    /* a node's log writer has done its batch, or tries it again */
-        EVENT_START,   /* a node's process */
-        EVENT_RESTART, /* likewise, after its storage failed */
-        EVENT_PACKET,  /* arrives */
-        EVENT_LINK,    /* a connection is noticed to be broken, or tried again */
+        EVENT_START,    /* a node's process */
+        EVENT_TASKS,    /* its loop runs what was posted */
+        EVENT_TIMER,
+        EVENT_DISK,     /* its log writer has done a batch, or tries it again */
+        EVENT_CONNECT,  /* an attempt to connect reaches a machine */
+        EVENT_PACKET,
+        EVENT_STRAY,    /* a frame arrives out of order */
+        EVENT_TIMEOUT,  /* a kernel gives up a connection */
         EVENT_STORE_START,
         EVENT_STORE_BATCH,
         EVENT_STORE_FRAME,
@@ -21,19 +22,18 @@ typedef enum event_type {
         EVENT_STORE_SWAP,
         EVENT_STORE_REOPENED,
         EVENT_STORE_READ,
-        EVENT_STORE_APPLIED,
+        EVENT_STORE_LINK, /* consensus notices that its store has started or ended */
         EVENT_STORE_SAYS,
-        EVENT_REBASE,
-        EVENT_RESULT,  /* reaches a gateway */
-        EVENT_CLIENT,  /* does the next thing */
-        EVENT_OVERDUE, /* a request should have been answered */
+        EVENT_RESULT,   /* reaches a gateway */
+        EVENT_CLIENT,   /* does the next thing */
+        EVENT_OVERDUE,  /* a request should have been answered */
         EVENT_FAULT,
         EVENT_HEAL_CUT,
         EVENT_HEAL_DISK,
-        EVENT_RESUME,
-        EVENT_PONG,    /* a node's answer to a ping: copies.h */
-        EVENT_COPY,    /* a copy of a node's folder does something */
-        EVENT_DUEL, /* the next step of an aimed fault */
+        EVENT_COPY,     /* a copy of a node's directory does something */
+        EVENT_DUEL,     /* the next step of an aimed fault */
+        EVENT_RELIST,   /* preformed.h */
+        EVENT_OPERATOR,
 } event_type;
 
 typedef struct event {
@@ -42,7 +42,7 @@ typedef struct event {
         uint8_t node, peer, class_;
         uint64_t tag;      /* incarnation, epoch or the like: an event of another one is void */
         uint64_t number;
-        void *data;        /* of malloc(): freed by who handles it */
+        void *data;        /* of malloc(): freed after it is handled */
 } event;
 
 typedef struct events {

@@ -3,7 +3,8 @@
 #include <string.h>
 
 #include "core/member_change.h"
-#include "world.h"
+#include "ports/ports.h"
+#include "preformed.h"
 
 static const char *const names[FAULT_COUNT] = {
         [FAULT_KILL] = "kill", [FAULT_KILL_IN_TURN] = "kill between two effects", [FAULT_POWER_CUT] = "power cut",
@@ -17,6 +18,7 @@ static const char *const names[FAULT_COUNT] = {
         [FAULT_WIPE] = "wiped disk", [FAULT_STORE_KILL] = "store killed", [FAULT_GATEWAY_GONE] = "gateway gone",
         [FAULT_CLOCK_JUMP] = "wall clock jumps", [FAULT_TRANSFER] = "transfer", [FAULT_CONFIGURE] = "members change",
         [FAULT_STORE_WIPE] = "database lost",
+        [FAULT_COMPARE] = "comparison",
 };
 
 /* Weight when it is in the mixture. */
@@ -27,7 +29,7 @@ static const uint32_t usual[FAULT_COUNT] = {
         [FAULT_SLOW_NODE] = 8, [FAULT_DISK_STALL] = 12, [FAULT_SYNC_FAILS] = 4, [FAULT_WRITE_FAILS] = 4,
                 [FAULT_DISK_FULL] = 5,
         [FAULT_ROT] = 2, [FAULT_WIPE] = 1, [FAULT_STORE_KILL] = 12, [FAULT_GATEWAY_GONE] = 4, [FAULT_CLOCK_JUMP] = 4,
-        [FAULT_TRANSFER] = 12, [FAULT_CONFIGURE] = 30, [FAULT_STORE_WIPE] = 5,
+        [FAULT_TRANSFER] = 12, [FAULT_CONFIGURE] = 30, [FAULT_STORE_WIPE] = 5, [FAULT_COMPARE] = 10,
 };
 
 void faults_choose(world *w) {
@@ -57,6 +59,11 @@ void faults_choose(world *w) {
         if (w->tuning.copies)
                 f->weights[FAULT_ROT] = f->weights[FAULT_WIPE] = f->weights[FAULT_CONFIGURE] =
                         f->weights[FAULT_SYNC_FAILS] = f->weights[FAULT_WRITE_FAILS] = f->weights[FAULT_DISK_FULL] = 0;
+        if (w->o.mode == WORLD_LIFE) { /* these are the operator's */
+                f->weights[FAULT_ROT] = f->weights[FAULT_WIPE] = f->weights[FAULT_CONFIGURE] = 0;
+                f->weights[FAULT_STORE_WIPE] = 0;
+                f->every_us *= 3;
+        }
         if (w->o.mode == WORLD_WILD) {
                 w->net.loss = world_chance(w, 600) ? world_random(w, 100) : 0;
                 w->net.duplication = world_chance(w, 600) ? world_random(w, 100) : 0;
@@ -152,18 +159,6 @@ void faults_die(world *w, sim_node *n, node_death how) {
                            (event) { .type = EVENT_STORE_START, .node = (uint8_t) n->number });
 }
 
-static void stop_politely(world *w, sim_node *n) {
-        if (!n->up || n->stopping)
-                return;
-        (void) driver_transfer(n->driver, 0);
-        n->stopping = true;
-        n->disturbed_us = w->now_us;
-        driver_stop(n->driver);
-        node_plan_turn(w, n);
-        world_plan(w, 1000 + world_random(w, 200000), (event) { .type = EVENT_RESTART, .node = (uint8_t) n->number,
-                .tag = n->incarnation });
-}
-
 static void store_killed(world *w, sim_node *n) {
         if (!n->store.up)
                 return;
@@ -175,6 +170,8 @@ static void store_killed(world *w, sim_node *n) {
 bool faults_stores_are_whole(const world *w) {
         for (unsigned i = 0; i < w->node_count; i++) {
                 const store *s = &w->nodes[i]->store;
+                if (w->nodes[i]->held)
+                        continue;
                 if (s->checkpoint.applied < s->told_before || s->reopening || s->stuck != 0 ||
                     s->wanted > s->now.applied)
                         return false;
@@ -219,6 +216,8 @@ static void pause_node(world *w, sim_node *n) {
 }
 
 static void disk_fault(world *w, sim_node *n, fault kind) {
+        if (n->outside) /* an old copy that cannot count its start passes for a build that counts none */
+                return;
         switch (kind) {
         case FAULT_DISK_STALL:
                 w->faults.stall_until_us[n->number] = w->now_us + short_or_long(w, 2000000);
@@ -257,13 +256,21 @@ void faults_wipe(world *w, sim_node *n) {
         faults_broke(w, n);
 }
 
+void faults_transfer(world *w, sim_node *n, raft_id to) {
+        if (!node_runs(n))
+                return;
+        node_enter(w, n);
+        (void) driver_transfer(n->driver, to);
+        node_wake(node_parts(n)->node);
+        node_leave(w, n);
+}
+
 static void transfer(world *w) {
         for (unsigned i = 0; i < w->node_count; i++) {
                 const sim_node *to = w->nodes[world_random(w, w->node_count)];
                 if (!w->nodes[i]->up || w->nodes[i]->seen_role != RAFT_LEADER)
                         continue;
-                (void) driver_transfer(w->nodes[i]->driver, world_chance(w, 300) ? 0 : to->id);
-                node_plan_turn(w, w->nodes[i]);
+                faults_transfer(w, w->nodes[i], world_chance(w, 300) ? 0 : to->id);
         }
 }
 
@@ -329,13 +336,12 @@ static void configure(world *w) {
                         change_one(w, &target);
                 if (!faults_may_configure(w, n, &target))
                         continue;
-                rq_err r = driver_configure(n->driver, &target);
+                rq_err r = preformed_configure(w, n, &target);
                 world_trace(w, (trace_record) {
                         .event = TRACE_CHANGE_CONF, .node = (uint8_t) i, .peer = TRACE_NOBODY, .count = target.count,
                         .index = voters_of(&target),
                         .note = r < 0 ? rq_err_text(r) : NULL,
                 });
-                node_plan_turn(w, n);
         }
 }
 
@@ -354,7 +360,7 @@ static void inflict(world *w, fault kind) {
                 for (unsigned i = 0; i < w->node_count; i++)
                         faults_die(w, w->nodes[i], NODE_POWER_CUT);
                 break;
-        case FAULT_STOP: stop_politely(w, n); break;
+        case FAULT_STOP: node_stop(w, n); break;
         case FAULT_PAUSE: pause_node(w, n); break;
         case FAULT_CUT_ONE_WAY: cut(w, n->number, (unsigned) world_random(w, w->node_count)); break;
         case FAULT_ISOLATE: isolate(w, n); break;
@@ -362,7 +368,7 @@ static void inflict(world *w, fault kind) {
         case FAULT_BRIDGE: split(w, true); break;
         case FAULT_BREAK_LINK:
                 net_break(w, n->number, (unsigned) world_random(w, w->node_count),
-                          (net_class) world_random(w, NET_CLASSES));
+                          (peer_class) world_random(w, PEER_CLASSES));
                 break;
         case FAULT_SLOW_NODE: w->net.slow_us[n->number] = world_chance(w, 500) ? 0 : world_random(w, 60000); break;
         case FAULT_DISK_STALL: case FAULT_SYNC_FAILS: case FAULT_WRITE_FAILS: case FAULT_DISK_FULL: disk_fault(w, n,
@@ -372,14 +378,20 @@ static void inflict(world *w, fault kind) {
         case FAULT_STORE_KILL: store_killed(w, n); break;
         case FAULT_GATEWAY_GONE:
                 if (n->up) {
-                        driver_gateway_gone(n->driver, n->gateway);
                         clients_gateway_gone(w, n);
+                        node_enter(w, n);
+                        port_gateway_connect(n);
+                        node_leave(w, n);
                 }
                 break;
         case FAULT_CLOCK_JUMP: n->wall_offset_us += (int64_t) world_random(w, 20000000) - 10000000; break;
         case FAULT_TRANSFER: transfer(w); break;
         case FAULT_CONFIGURE: configure(w); break;
         case FAULT_STORE_WIPE: wipe_store(w, n); break;
+        case FAULT_COMPARE:
+                if (node_runs(n) && !n->witness)
+                        port_gateway_send(w, n, IPC_COMPARE, CLIENTS_UNTRACKED, NULL, (rq_bytes) {0});
+                break;
         case FAULT_COUNT: break;
         }
 }
@@ -394,7 +406,7 @@ void faults_on_fault(world *w) {
 void faults_on_heal_cut(world *w, const event *e) { net_set_cut(w, e->peer, e->node, false); }
 void faults_on_heal_disk(world *w, const event *e) {
         disk_set_full(w->nodes[e->node]->disk, false);
-        node_space_is_back(w->nodes[e->node]);
+        port_writer_space_is_back(w->nodes[e->node]);
 }
 
 void faults_heal(world *w) {
@@ -408,8 +420,10 @@ void faults_heal(world *w) {
                 for (unsigned k = 0; k < w->node_count; k++)
                         net_set_cut(w, i, k, false);
                 disk_set_full(n->disk, false);
-                node_space_is_back(n);
+                port_writer_space_is_back(n);
                 n->effects_left = UINT32_MAX;
+                if (n->up)
+                        node_parts(n)->node->o.config.log_held_bytes = UINT64_MAX; /* as at its next start */
                 if (!n->up)
                         node_start_later(w, n, 1000);
                 if (!n->store.up)

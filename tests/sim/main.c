@@ -19,7 +19,7 @@ typedef struct options {
 } options;
 
 static const char *const mode_names[] = { [WORLD_CALM] = "calm", [WORLD_FAULTS] = "faults", [WORLD_WILD] = "wild",
-        [WORLD_DUEL] = "duel" };
+        [WORLD_DUEL] = "duel", [WORLD_LIFE] = "life" };
 
 /* Of the seed that is running: for the report when an assertion fails. */
 static world_options current;
@@ -45,7 +45,7 @@ static void on_crash(int number) {
 static int usage(void) {
         (void) fprintf(stderr,
                        "usage: rq-sim [--seed N | --seeds A-B | --forever [--from N]] [--mode "
-                       "faults|wild|duel|calm|all]\n"
+                       "faults|wild|duel|life|calm|all]\n"
                        "              [--nodes 3|5|random] [--steps N] [--seconds N] [--trace] [--twice]\n"
                        "              [--last LINES]\n");
         return 2;
@@ -61,7 +61,7 @@ static bool parse_number(const char *text, uint64_t *ret_value) {
 
 static bool parse_mode(const char *text, options *o) {
         o->all_modes = text != NULL && strcmp(text, "all") == 0;
-        for (int i = WORLD_CALM; i <= WORLD_DUEL && text != NULL; i++)
+        for (int i = WORLD_CALM; i <= WORLD_LIFE && text != NULL; i++)
                 if (strcmp(text, mode_names[i]) == 0) {
                         o->world.mode = (world_mode) i;
                         return true;
@@ -161,7 +161,9 @@ static bool run_one(const options *o, const world_options *world_o, world_result
 }
 
 typedef struct totals { uint64_t seeds, steps, virtual_us, leaders, messages, writes, reads, horizon_reads, committed,
-        restarts, installs, rebases, with_snapshots, set_aside, witnesses, witness_terms; } totals;
+        restarts, installs, rebases, with_snapshots, set_aside, witnesses, witness_terms;
+        uint64_t operations[OPERATIONS_COUNT];
+} totals;
 
 static void print_totals(const totals *t, double seconds) {
         (void) printf("%" PRIu64 " seeds in %.1f s (%.0f/s), %.1f M steps, %.0f s of virtual time: ", t->seeds, seconds,
@@ -174,10 +176,15 @@ static void print_totals(const totals *t, double seconds) {
                       t->leaders, t->restarts, t->writes, t->reads, t->horizon_reads, t->committed,
                       (double) t->messages / (double) (t->committed + 1), t->installs, t->rebases, t->with_snapshots,
                       t->set_aside, t->witnesses, t->witness_terms);
+        for (int i = 0; i < OPERATIONS_COUNT; i++)
+                (void) printf("%s%s %" PRIu64, i == 0 ? "operations: " : ", ", operations[i].name, t->operations[i]);
+        (void) printf("\n");
         (void) fflush(stdout);
 }
 
 static void count(totals *t, const world_result *r) {
+        for (int i = 0; i < OPERATIONS_COUNT; i++)
+                t->operations[i] += r->operations[i];
         t->seeds++;
         t->steps += r->steps;
         t->virtual_us += r->virtual_us;
@@ -196,11 +203,12 @@ static void count(totals *t, const world_result *r) {
         t->with_snapshots += r->installs > 0;
 }
 
-/* A tenth calm, a fifth duels, the rest halves. */
 static world_mode mode_of_seed(uint64_t seed) {
-        static const world_mode modes[] = { WORLD_CALM, WORLD_WILD,   WORLD_FAULTS, WORLD_WILD,   WORLD_FAULTS,
-                                            WORLD_DUEL, WORLD_FAULTS, WORLD_DUEL,   WORLD_FAULTS, WORLD_WILD };
-        return modes[seed % 10];
+        static const world_mode modes[] = {
+                WORLD_CALM,   WORLD_WILD, WORLD_FAULTS, WORLD_WILD, WORLD_FAULTS, WORLD_DUEL,
+                WORLD_FAULTS, WORLD_DUEL, WORLD_FAULTS, WORLD_WILD, WORLD_LIFE,   WORLD_LIFE,
+        };
+        return modes[seed % (sizeof modes / sizeof *modes)];
 }
 
 int main(int argc, char **argv) {

@@ -3,282 +3,271 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "world.h"
+#include "ports/ports.h"
 
 enum {
-        RETRY_US        = 20000,
-        NOTICE_US       = 300000,  /* until a dead connection is noticed, at most */
-        RESET_US        = 800,     /* until a connection that is reset is */
+        RETRY_US  = 20000,  /* until the kernel repeats an attempt to connect */
+        NOTICE_US = 300000, /* until it gives up a connection that gets no acknowledgement, at most */
+        RESET_US  = 800,    /* until a reset arrives, at most */
 };
 
-static connection *connection_of(world *w, unsigned from, unsigned to, net_class class) {
-        return &w->net.connections[from][to][class];
+void net_address_of(unsigned node, char ret_text[static NODE_ADDRESS_BYTES]) {
+        (void) snprintf(ret_text, NODE_ADDRESS_BYTES, "10.0.0.%u:%d", node % NET_NODES_MAX + 1, NET_PORT);
 }
 
-static void forget_held(connection *c) {
-        packet **held = (packet **) (void *) c->held.data;
-        for (size_t i = 0; i < c->held.size / sizeof *held; i++)
-                free(held[i]);
-        c->held.size = 0;
+bool net_is_bulk(const connection *c, net_side side) {
+        return side == NET_DIALER && c->is_of_member && c->class == PEER_BULK;
 }
 
-void net_done(net *n) {
-        for (unsigned from = 0; from < NET_NODES_MAX; from++)
-                for (unsigned to = 0; to < NET_NODES_MAX; to++)
-                        for (int class = 0; class < NET_CLASSES; class++) {
-                                forget_held(&n->connections[from][to][class]);
-                                rq_buf_done(&n->connections[from][to][class].held);
-                        }
-}
-
-packet *packet_new(packet_kind kind, size_t size) {
-        packet *p = calloc(1, sizeof *p + size);
+static packet *packet_new(packet_kind kind, uint16_t type, rq_bytes frame) {
+        packet *p = malloc(sizeof *p + frame.size);
         rq_assert(p != NULL);
-        p->kind = kind;
-        p->size = size;
+        *p = (packet) { .kind = kind, .type = type, .size = frame.size };
+        if (frame.size > 0)
+                memcpy(p->data, frame.data, frame.size);
         return p;
 }
 
-static uint64_t latency(world *w, unsigned from, unsigned to) {
-        uint64_t slow_us = w->net.slow_us[from] + w->net.slow_us[to];
-        return w->tuning.latency_us + world_random(w, w->tuning.latency_more_us) + slow_us;
+static packet *signal_new(packet_kind kind) { return packet_new(kind, 0, (rq_bytes) {0}); }
+
+static uint64_t latency(world *w, const connection *c) {
+        return w->tuning.latency_us + world_random(w, w->tuning.latency_more_us) + w->net.slow_us[c->ends[0].node] +
+               w->net.slow_us[c->ends[1].node];
 }
 
-static void plan_packet(world *w, unsigned from, unsigned to, net_class class, uint64_t after_us, packet *p) {
-        world_plan(w, after_us, (event) {
-                .type = EVENT_PACKET, .node = (uint8_t) to, .peer = (uint8_t) from, .class_ = (uint8_t) class,
-                .tag = connection_of(w, from, to, class)->epoch, .data = p,
-        });
+static uint64_t notice_us(world *w) { return RETRY_US + world_random(w, NOTICE_US); }
+
+/* An event at one end of a connection. */
+static void plan(world *w, uint64_t after_us, event_type type, const connection *c, net_side at, packet *take) {
+        world_plan(w, after_us, (event) { .type = type, .node = (uint8_t) c->ends[at].node, .class_ = (uint8_t) at,
+                                          .tag = c->number, .number = (uint64_t) (c - w->net.connections),
+                                          .data = take });
 }
 
-static void plan_link(world *w, unsigned from, unsigned to, net_class class, uint64_t after_us) {
-        world_plan(w, after_us, (event) {
-                .type = EVENT_LINK, .node = (uint8_t) to, .peer = (uint8_t) from, .class_ = (uint8_t) class,
-                .tag = connection_of(w, from, to, class)->epoch,
-        });
+/* NULL: both ends have closed it since. */
+static connection *connection_of(world *w, const event *e) {
+        connection *c = &w->net.connections[e->number];
+        return c->number == e->tag ? c : NULL;
 }
 
-static void deliver_in_order(world *w, unsigned from, unsigned to, net_class class, packet *p) {
-        connection *c = connection_of(w, from, to, class);
-        uint64_t at_us = w->now_us + latency(w, from, to) + p->size / 100; /* 100 MB/s */
-        if (at_us < c->last_at_us)
-                at_us = c->last_at_us;
-        c->last_at_us = at_us;
-        plan_packet(w, from, to, class, at_us - w->now_us, p);
+static bool is_cut(const world *w, const connection *c, net_side from) {
+        return w->net.cut[c->ends[from].node][c->ends[!from].node];
 }
 
-/* Forwards only come over a connection: they are never doubled, and in order. */
-static void stray_copy(world *w, unsigned from, unsigned to, net_class class, const packet *p, uint64_t after_us) {
-        packet *copy = packet_new(p->kind, p->size);
-        memcpy(copy, p, sizeof *p + p->size);
-        copy->stray = true;
-        copy->account = 0;
-        plan_packet(w, from, to, class, after_us, copy);
+/* --- a connection breaks ---------------------------------------------------- */
+
+static void drop_held(net_end *end) {
+        packet **held = (packet **) (void *) end->held.data;
+        for (size_t i = 0; i < end->held.size / sizeof(packet *); i++)
+                free(held[i]);
+        rq_buf_done(&end->held);
 }
 
-/* True: the packet has found another end. */
-static bool mistreat(world *w, unsigned from, unsigned to, net_class class, packet *p) {
-        const net *n = &w->net;
-        if (n->loss + n->duplication + n->delay + n->replay == 0 ||
-            p->kind >= PACKET_PROFILE) /* said once a connection */
-                return false;
-        const bool doubles = p->kind != PACKET_FORWARD && p->kind != PACKET_FORWARD_REFUSED;
-        if (w->healed) { /* a lost message or two must not hinder progress */
-                bool lost = n->loss > 0 && doubles && world_chance(w, 10);
-                if (lost)
-                        free(p);
-                return lost;
+/* Each end learns of it after its own time. */
+static void break_after(world *w, connection *c, uint64_t dialer_us, uint64_t acceptor_us) {
+        if (c->is_broken)
+                return;
+        c->is_broken = true;
+        for (net_side side = NET_DIALER; side <= NET_ACCEPTOR; side++) {
+                drop_held(&c->ends[side]);
+                if (c->ends[side].is_open)
+                        plan(w, side == NET_DIALER ? dialer_us : acceptor_us, EVENT_PACKET, c, side,
+                             signal_new(PACKET_RESET));
         }
-        if (doubles && world_chance(w, n->duplication))
-                stray_copy(w, from, to, class, p, latency(w, from, to) + world_random(w, 20000));
-        if (doubles && world_chance(w, n->replay))
-                stray_copy(w, from, to, class, p, world_random(w, 3000000));
-        if (world_chance(w, n->loss)) {
-                free(p);
-                return true;
-        }
-        if (p->kind == PACKET_FORWARD || !world_chance(w, n->delay))
-                return false;
-        p->stray = true;
-        plan_packet(w, from, to, class, latency(w, from, to) + world_random(w, 100000), p);
-        return true;
 }
 
-void net_send(world *w, unsigned from, unsigned to, net_class class, packet *take) {
-        connection *c = connection_of(w, from, to, class);
-        if (!c->up) {
+static void reset(world *w, connection *c) {
+        const uint64_t dialer_us = world_random(w, RESET_US);
+        break_after(w, c, dialer_us, world_random(w, RESET_US));
+}
+
+void net_on_timeout(world *w, const event *e) {
+        connection *c = connection_of(w, e);
+        if (c == NULL || c->ends[e->class_].held.size == 0)
+                return;
+        const uint64_t other_us = notice_us(w);
+        break_after(w, c, e->class_ == NET_DIALER ? 0 : other_us, e->class_ == NET_DIALER ? other_us : 0);
+}
+
+void net_break(world *w, unsigned from, unsigned to, peer_class class) {
+        for (connection *c = w->net.connections; c < w->net.connections + w->net.slot_count; c++)
+                if (c->number != 0 && c->ends[NET_DIALER].node == from && c->ends[NET_ACCEPTOR].node == to &&
+                    c->class == class)
+                        reset(w, c);
+}
+
+void net_unplug(world *w, sim_node *n) {
+        n->unplugged = true;
+        for (connection *c = w->net.connections; c < w->net.connections + w->net.slot_count; c++) {
+                if (c->number == 0 || (c->ends[0].node != n->number && c->ends[1].node != n->number))
+                        continue;
+                const uint64_t after_us = notice_us(w);
+                break_after(w, c, after_us, after_us);
+        }
+}
+
+/* --- sending ---------------------------------------------------------------- */
+
+static void deliver_in_order(world *w, connection *c, net_side from, packet *take) {
+        net_end *end = &c->ends[from];
+        const uint64_t at_us = w->now_us + latency(w, c) + take->size / 100; /* 100 MB/s */
+        if (end->last_at_us < at_us)
+                end->last_at_us = at_us;
+        plan(w, end->last_at_us - w->now_us, EVENT_PACKET, c, !from, take);
+}
+
+static void transmit(world *w, connection *c, net_side from, packet *take) {
+        net_end *end = &c->ends[from];
+        end->queued_bytes += take->size;
+        if (c->is_broken) {
                 free(take);
-                return;
+        } else if (!is_cut(w, c, from)) {
+                deliver_in_order(w, c, from, take);
+        } else {
+                if (end->held.size == 0)
+                        plan(w, notice_us(w), EVENT_TIMEOUT, c, from, NULL);
+                rq_assert(rq_buf_append(&end->held, &take, sizeof(packet *)) >= 0);
         }
-        w->net.messages++;
-        w->net.bytes += take->size;
-        if (mistreat(w, from, to, class, take))
-                return;
-        take->account = c->account + 1;
-        c->queued_bytes += take->size;
-        if (!w->net.cut[from][to] && w->nodes[to]->machine_up) {
-                deliver_in_order(w, from, to, class, take);
-                return;
-        }
-        rq_assert(rq_buf_append(&c->held, &take, sizeof take) >= 0);
-        if (!c->suspect)
-                plan_link(w, from, to, class, 20000 + world_random(w, NOTICE_US));
-        c->suspect = true;
-}
-
-uint64_t net_room(const world *w, unsigned from, unsigned to) {
-        const connection *c = &w->net.connections[from][to][NET_BULK];
-        return !c->up || c->queued_bytes >= w->tuning.link_bytes ? 0 : w->tuning.link_bytes - c->queued_bytes;
-}
-
-static void connection_ends(world *w, unsigned from, unsigned to, net_class class, bool refused) {
-        connection *c = connection_of(w, from, to, class);
-        bool was_up = c->up;
-        if (was_up && class == NET_CONTROL)
-                copies_parted(w, from, to);
-        c->up = c->suspect = false;
-        c->epoch++;
-        c->queued_bytes = 0;
-        c->account++;
-        c->last_at_us = 0;
-        forget_held(c);
-        if (class != NET_SNAPSHOT || c->wanted)
-                plan_link(w, from, to, class, 1000 + world_random(w, RETRY_US));
-        if (class == NET_SNAPSHOT) {
-                if (was_up && c->wanted)
-                        shell_on_link(w->nodes[from], w->nodes[to]->id, false);
-        } else if (was_up || refused) {
-                node_peer_down(w, from, to, refused);
-        }
-}
-
-void net_connect(world *w, unsigned from, unsigned to) {
-        connection *c = connection_of(w, from, to, NET_SNAPSHOT);
-        net_disconnect(w, from, to);
-        c->wanted = true;
-        plan_link(w, from, to, NET_SNAPSHOT, world_random(w, 2000));
-}
-
-void net_disconnect(world *w, unsigned from, unsigned to) {
-        connection *c = connection_of(w, from, to, NET_SNAPSHOT);
-        c->wanted = false;
-        if (!c->up)
-                return;
-        /* What is on its way still arrives, or not. */
-        c->up = c->suspect = false;
-        c->queued_bytes = 0;
-        c->account++;
-        c->last_at_us = 0;
-        if (world_chance(w, 500))
-                c->epoch++;
-        forget_held(c);
-}
-
-static bool reachable(const world *w, unsigned from, unsigned to) { return !w->net.cut[from][to] &&
-        !w->net.cut[to][from]; }
-
-/* Either somebody notices that nothing gets through, or a new attempt. */
-void net_on_link(world *w, const event *e) {
-        unsigned from = e->peer, to = e->node;
-        net_class class = (net_class) e->class_;
-        connection *c = connection_of(w, from, to, class);
-        if (e->tag != c->epoch || !w->nodes[from]->up || (class == NET_SNAPSHOT && !c->wanted))
-                return;
-        bool process_gone = w->nodes[to]->machine_up && !w->nodes[to]->up;
-        if (c->up) {
-                if (c->suspect || !w->nodes[to]->up)
-                        connection_ends(w, from, to, class, process_gone && reachable(w, from, to));
-                return;
-        }
-        if (!reachable(w, from, to) || !w->nodes[to]->up) {
-                plan_link(w, from, to, class, RETRY_US / 2 + world_random(w, RETRY_US));
-                return;
-        }
-        if (class != NET_SNAPSHOT && !copies_meet(w, from, to)) {
-                plan_link(w, from, to, class, RETRY_US / 2 + world_random(w, RETRY_US));
-                return;
-        }
-        c->up = true;
-        c->peer = w->nodes[to]->incarnation;
-        world_trace(w, (trace_record) { .event = TRACE_LINK_UP, .node = (uint8_t) from, .peer = (uint8_t) to,
-                .count = class });
-        if (class == NET_SNAPSHOT)
-                shell_on_link(w->nodes[from], w->nodes[to]->id, true);
-        node_plan_turn(w, w->nodes[from]);
-}
-
-void net_break(world *w, unsigned from, unsigned to, net_class class) {
-        if (connection_of(w, from, to, class)->up)
-                connection_ends(w, from, to, class, false);
 }
 
 /* Half of the connections outlive a cut, and bring what was sent meanwhile. */
-static void cut_ends(world *w, unsigned from, unsigned to, net_class class) {
-        connection *c = connection_of(w, from, to, class);
-        if (!c->up || c->held.size == 0)
-                return;
-        if (world_chance(w, 500) || !w->nodes[to]->up || c->peer != w->nodes[to]->incarnation) {
-                connection_ends(w, from, to, class, false);
+static void release_held(world *w, connection *c, net_side from) {
+        net_end *end = &c->ends[from];
+        packet **held = (packet **) (void *) end->held.data;
+        if (world_chance(w, 500)) {
+                reset(w, c);
                 return;
         }
-        c->suspect = false;
-        packet **held = (packet **) (void *) c->held.data;
-        for (size_t i = 0; i < c->held.size / sizeof *held; i++)
-                deliver_in_order(w, from, to, class, held[i]);
-        c->held.size = 0;
+        for (size_t i = 0; i < end->held.size / sizeof(packet *); i++)
+                deliver_in_order(w, c, from, held[i]);
+        end->held.size = 0;
 }
 
 void net_set_cut(world *w, unsigned from, unsigned to, bool cut) {
         if (w->net.cut[from][to] == cut)
                 return;
         w->net.cut[from][to] = cut;
-        for (int class = 0; class < NET_CLASSES && !cut; class++)
-                cut_ends(w, from, to, (net_class) class);
+        for (connection *c = w->net.connections; c < w->net.connections + w->net.slot_count; c++)
+                for (net_side side = NET_DIALER; side <= NET_ACCEPTOR; side++)
+                        if (c->ends[side].held.size > 0 && !is_cut(w, c, side))
+                                release_held(w, c, side);
 }
 
-void net_node_started(world *w, unsigned node) {
-        for (unsigned other = 0; other < w->node_count; other++)
-                for (int class = 0; class < NET_SNAPSHOT && other != node; class++)
-                        plan_link(w, node, other, (net_class) class, world_random(w, 2000));
+/* The frame arrives on whichever connection of this class the two nodes have by then. */
+static void plan_stray(world *w, const connection *c, uint16_t type, rq_bytes frame, uint64_t after_us) {
+        world_plan(w, after_us, (event) { .type = EVENT_STRAY, .node = (uint8_t) c->ends[NET_ACCEPTOR].node,
+                                          .peer = (uint8_t) c->ends[NET_DIALER].node, .class_ = (uint8_t) c->class,
+                                          .data = packet_new(PACKET_FRAME, type, frame) });
 }
 
-static void peer_died(world *w, unsigned other, unsigned node, net_class class, bool machine) {
-        connection *c = connection_of(w, other, node, class);
-        if (!c->up)
+/* The other frames are sent once per connection, and rely on TCP. */
+static bool is_repeated_by_sender(uint16_t type) {
+        return (type >= PEER_RAFT_FIRST && type <= PEER_RAFT_LAST) || type == PEER_OBSTACLE || type == PEER_RELEASED ||
+               (type >= PEER_SNAPSHOT_OFFER && type <= PEER_SNAPSHOT_WANTED);
+}
+
+/* True: the frame doesn't travel in order. Forwards are never doubled, and never overtake each other. */
+static bool mistreat(world *w, const connection *c, uint16_t type, rq_bytes frame) {
+        const net *n = &w->net;
+        const bool doubles = is_repeated_by_sender(type);
+        if (n->loss + n->duplication + n->delay + n->replay == 0 ||
+            (!doubles && type != PEER_FORWARD && type != PEER_FORWARD_REFUSED))
+                return false;
+        if (w->healed) /* a lost message or two must not hinder progress */
+                return n->loss > 0 && doubles && world_chance(w, 10);
+        if (doubles && world_chance(w, n->duplication))
+                plan_stray(w, c, type, frame, latency(w, c) + world_random(w, 20000));
+        if (doubles && world_chance(w, n->replay))
+                plan_stray(w, c, type, frame, world_random(w, 3000000));
+        if (world_chance(w, n->loss))
+                return true;
+        if (type == PEER_FORWARD || !world_chance(w, n->delay))
+                return false;
+        plan_stray(w, c, type, frame, latency(w, c) + world_random(w, 100000));
+        return true;
+}
+
+void net_send(world *w, connection *c, net_side side, const peer_header *header, rq_bytes frame) {
+        if (header->type == PEER_HELLO && side == NET_DIALER) {
+                peer_hello hello;
+                const rq_bytes body = rq_bytes_of(frame.data + PEER_HEADER_BYTES, header->body_bytes);
+                rq_assert(peer_hello_decode(body, &hello) >= 0);
+                c->class = hello.class;
+                c->is_of_member = !hello.visitor;
+        }
+        w->net.messages++;
+        w->net.bytes += frame.size;
+        if (!mistreat(w, c, header->type, frame))
+                transmit(w, c, side, packet_new(PACKET_FRAME, header->type, frame));
+}
+
+/* --- opening and closing ---------------------------------------------------- */
+
+connection *net_connect(world *w, unsigned from, unsigned to) {
+        connection *c = w->net.connections;
+        while (c->number != 0)
+                rq_assert(++c < w->net.connections + NET_CONNECTIONS_MAX);
+        if (c == w->net.connections + w->net.slot_count)
+                w->net.slot_count++;
+        rq_assert(to < w->node_count);
+        *c = (connection) { .number = ++w->net.last_number,
+                            .ends = { { .node = from, .is_open = true }, { .node = to } } };
+        plan(w, latency(w, c), EVENT_CONNECT, c, NET_ACCEPTOR, NULL);
+        return c;
+}
+
+void net_on_connect(world *w, const event *e) {
+        connection *c = connection_of(w, e);
+        const sim_node *target = w->nodes[e->node];
+        if (c == NULL || c->is_broken)
                 return;
-        c->suspect = true;
-        plan_link(w, other, node, class, machine ? 20000 + world_random(w, NOTICE_US) : world_random(w, RESET_US));
+        if (is_cut(w, c, NET_DIALER) || is_cut(w, c, NET_ACCEPTOR) || target->unplugged) {
+                plan(w, RETRY_US / 2 + world_random(w, RETRY_US), EVENT_CONNECT, c, NET_ACCEPTOR, NULL);
+                return;
+        }
+        transmit(w, c, NET_ACCEPTOR, signal_new(target->listener != NULL ? PACKET_CONNECTED : PACKET_REFUSED));
+        if (target->listener == NULL)
+                return;
+        c->ends[NET_ACCEPTOR].is_open = true;
+        port_socket_accept(w, c);
 }
 
-void net_node_died(world *w, unsigned node, bool machine) {
-        for (unsigned other = 0; other < w->node_count; other++)
-                for (int class = 0; class < NET_CLASSES && other != node; class++) {
-                        connection *own = connection_of(w, node, other, (net_class) class);
-                        own->up = own->suspect = own->wanted = false;
-                        own->queued_bytes = 0;
-                        own->account++;
-                        forget_held(own);
-                        /* What the kernel has may still arrive. */
-                        if (machine || world_chance(w, 500)) {
-                                own->epoch++;
-                                own->last_at_us = 0;
-                        }
-                        peer_died(w, other, node, (net_class) class, machine);
-                }
+void net_close(world *w, connection *c, net_side side) {
+        c->ends[side].is_open = false;
+        if (!c->ends[!side].is_open) {
+                drop_held(&c->ends[0]);
+                drop_held(&c->ends[1]);
+                c->number = 0;
+        } else if (w->nodes[c->ends[side].node]->dying && !is_cut(w, c, side) && world_chance(w, 500)) {
+                reset(w, c); /* otherwise what the kernel has still arrives */
+        } else {
+                transmit(w, c, side, signal_new(PACKET_CLOSED));
+        }
 }
+
+/* --- arriving --------------------------------------------------------------- */
 
 void net_on_packet(world *w, const event *e) {
-        unsigned from = e->peer, to = e->node;
-        connection *c = connection_of(w, from, to, (net_class) e->class_);
-        packet *p = e->data;
-        sim_node *target = w->nodes[to];
-        if (p->account == c->account + 1) {
-                c->queued_bytes -= p->size;
-                node_wake_if_waiting(w, from, to);
-        }
-        /* Over a connection one knows who speaks and who is spoken to. */
-        bool lost = (!p->stray && e->tag != c->epoch) || !target->up || p->to_id != target->id;
-        if (!lost)
-                node_receive(w, target, from, p);
-        free(p);
+        const packet *p = e->data;
+        const net_side at = (net_side) e->class_;
+        connection *c = connection_of(w, e);
+        if (c == NULL || (c->is_broken && p->kind != PACKET_RESET))
+                return;
+        net_end *sender = &c->ends[!at];
+        sender->queued_bytes -= p->size;
+        c->is_greeted |= at == NET_ACCEPTOR;
+        if (c->ends[at].is_open)
+                port_socket_receive(w, c, at, p);
+        if (connection_of(w, e) != NULL && p->size > 0 && sender->queued_bytes == 0 && sender->transport != NULL &&
+            net_is_bulk(c, !at))
+                port_socket_drained(w, c, !at);
+}
+
+void net_on_stray(world *w, const event *e) {
+        for (connection *c = w->net.connections; c < w->net.connections + w->net.slot_count; c++)
+                if (c->number != 0 && c->ends[NET_DIALER].node == e->peer && c->ends[NET_ACCEPTOR].node == e->node &&
+                    c->class == e->class_ && c->is_of_member && c->is_greeted && c->ends[NET_ACCEPTOR].is_open) {
+                        port_socket_receive(w, c, NET_ACCEPTOR, e->data);
+                        return;
+                }
 }

@@ -1,76 +1,77 @@
-/* Connections between nodes: for each pair two in each direction, for small
- * messages and for entries (and for a snapshot a third one), ordered like TCP. They break, and lose what is on its
- * way; a cut swallows until somebody notices. In wild mode single messages get
- * lost, doubled, late or replayed, too. */
+/* TCP between the machines. A connection delivers frames in order until it breaks, and then loses what is on its way. A
+ * cut holds frames back until it ends, or until the sender's kernel gives up. In wild mode single frames are also lost,
+ * doubled, delayed or replayed. Production decides which connections there are; ports/sockets.c joins the two. */
 #ifndef RQ_SIM_NET_H
 #define RQ_SIM_NET_H
 
-#include "core/driver.h"
 #include "events.h"
+#include "node.h"
+#include "peer/peer_frame.h"
 
-typedef struct world world;
+enum {
+        NET_NODES_MAX       = 8,
+        NET_CONNECTIONS_MAX = 1024,
+        NET_HOST            = 10 << 24 | 1, /* the IPv4 address of node 0 */
+        NET_PORT            = 4002,
+};
 
-enum { NET_NODES_MAX = 8 };
-/* NET_SNAPSHOT: only while a snapshot is on its way. */
-typedef enum net_class { NET_CONTROL, NET_BULK, NET_SNAPSHOT, NET_CLASSES } net_class;
-/* Of PACKET_SNAPSHOT_...: data is the frame's body, then its payload. */
-typedef enum packet_kind { PACKET_RAFT, PACKET_FORWARD, PACKET_FORWARD_REFUSED, PACKET_SNAPSHOT_OFFER,
-                           PACKET_SNAPSHOT_CHUNK,
-        PACKET_SNAPSHOT_REPLY, PACKET_SNAPSHOT_WANTED, PACKET_OBSTACLE, PACKET_RELEASED, PACKET_PROFILE,
-        PACKET_OUTCOMES, PACKET_DIGESTS, PACKET_REFUTED, PACKET_HORIZON } packet_kind;
+typedef enum net_side { NET_DIALER, NET_ACCEPTOR } net_side;
+
+typedef enum packet_kind { PACKET_CONNECTED, PACKET_REFUSED, PACKET_FRAME, PACKET_CLOSED, PACKET_RESET } packet_kind;
 
 typedef struct packet {
         packet_kind kind;
-        raft_id from_id, to_id;
-        bool stray;              /* out of order: belongs to no connection */
-        uint64_t account;        /* of the connection whose bytes it counts among; 0: of none */
-        raft_message message;
-        raft_term term;          /* FORWARD, FORWARD_REFUSED */
-        uint64_t seed;
-        rq_err err;
-        uint8_t record_kind;
-        uint64_t step_budget;
+        uint16_t type; /* of the frame */
         size_t size;
-        uint8_t data[];          /* records, or the body */
+        uint8_t data[];
 } packet;
 
-typedef struct connection {
-        bool up, wanted;         /* wanted: of a snapshot */
-        uint64_t epoch;          /* counts breaks */
-        uint64_t peer;           /* incarnation of the process at its other end */
-        uint64_t last_at_us;     /* when the last message arrives: order */
+/* One end of a connection, and what it has sent. */
+typedef struct net_end {
+        unsigned node;
+        bool is_open;
+        struct peer_transport *transport;
+        uint64_t last_at_us;   /* when its last packet arrives */
         uint64_t queued_bytes;
-        uint64_t account;        /* counts how often the bytes began anew */
-        bool suspect;            /* somebody will notice that nothing gets through */
-        rq_buf held;             /* packet pointers swallowed by a cut */
+        rq_buf held;           /* pointers to the packets that a cut holds back */
+} net_end;
+
+typedef struct connection {
+        uint64_t number;       /* never used twice; 0: the slot is free */
+        net_end ends[2];
+        struct peer_connect *attempt;
+        peer_class class;      /* by the dialer's HELLO */
+        bool is_of_member;     /* likewise: not of a visitor */
+        bool is_greeted;       /* that HELLO has arrived */
+        bool is_broken;
 } connection;
 
 typedef struct net {
-        connection connections[NET_NODES_MAX][NET_NODES_MAX][NET_CLASSES];
+        connection connections[NET_CONNECTIONS_MAX];
+        size_t slot_count;                        /* that were ever used */
+        uint64_t last_number;
         bool cut[NET_NODES_MAX][NET_NODES_MAX];   /* from, to */
-        uint64_t slow_us[NET_NODES_MAX];          /* extra latency of a sim_node */
+        uint64_t slow_us[NET_NODES_MAX];          /* extra latency of a node */
         uint64_t messages, bytes;
-        uint64_t loss, duplication, delay, replay; /* per mille, of single messages; 0 but in wild mode */
+        uint64_t loss, duplication, delay, replay; /* per mille, of single frames; 0 except in wild mode */
 } net;
 
-void net_done(net *n);
-packet *packet_new(packet_kind kind, size_t size);
+void net_address_of(unsigned node, char ret_text[static NODE_ADDRESS_BYTES]);
 
-/* Takes the packet. */
-void net_send(world *w, unsigned from, unsigned to, net_class class, packet *take);
-uint64_t net_room(const world *w, unsigned from, unsigned to);   /* bytes that may be sent in bulk */
+/* For ports/sockets.c. */
+connection *net_connect(world *w, unsigned from, unsigned to);
+void net_send(world *w, connection *c, net_side side, const peer_header *header, rq_bytes frame);
+void net_close(world *w, connection *c, net_side side);
+bool net_is_bulk(const connection *c, net_side side); /* this end sends entries */
 
+void net_on_connect(world *w, const event *e);
 void net_on_packet(world *w, const event *e);
-void net_on_link(world *w, const event *e);
+void net_on_stray(world *w, const event *e);
+void net_on_timeout(world *w, const event *e);
 
-/* The connection for a snapshot; shell_on_link() tells when it is there, or no more. */
-void net_connect(world *w, unsigned from, unsigned to);
-void net_disconnect(world *w, unsigned from, unsigned to);
-
-void net_break(world *w, unsigned from, unsigned to, net_class class);
+/* Faults. */
+void net_break(world *w, unsigned from, unsigned to, peer_class class);
 void net_set_cut(world *w, unsigned from, unsigned to, bool cut);
-/* A node's process begins, ends (the kernel says so), or its machine is off (nobody says anything). */
-void net_node_started(world *w, unsigned node);
-void net_node_died(world *w, unsigned node, bool machine);
+void net_unplug(world *w, sim_node *n); /* its machine is off: nobody is told */
 
 #endif

@@ -5,12 +5,12 @@
 
 #include "base/assert.h"
 #include "base/checksum.h"
-#include "world.h"
+#include "ports/ports.h"
 
 typedef struct batch_message {
         driver_batch batch;
+        uint64_t fetch; /* the serial number that its stream answers */
         uint32_t count;
-        size_t size;
         uint8_t records[];
 } batch_message;
 
@@ -62,8 +62,10 @@ static bool is_left_out(const store *s, raft_index index) {
 }
 
 void store_start(world *w, sim_node *n) {
-        if (n->witness)
+        if (n->witness || n->store.up || n->held || n->outside)
                 return;
+        if (n->disturbed_us < w->now_us)
+                n->disturbed_us = w->now_us;
         n->store.up = true;
         n->store.incarnation++;
         n->store.asked = false;
@@ -73,8 +75,7 @@ void store_start(world *w, sim_node *n) {
         n->store.stopped = false;
         n->store.left_out_count = 0;
         n->store.marks.count = n->store.digests.count = 0;
-        if (n->up)
-                store_linked(w, n);
+        port_store_changed(w, n);
 }
 
 void store_die(world *w, sim_node *n, bool machine) {
@@ -90,93 +91,105 @@ void store_die(world *w, sim_node *n, bool machine) {
                 n->store.now = n->store.checkpoint;
                 n->store.tried = 0;
         }
-        if (n->up) {
-                shell_store_down(n);
-                node_plan_turn(w, n);
-        }
+        port_store_changed(w, n);
         check_store_died(w, n);
 }
 
 static void fetch(world *w, sim_node *n) {
         store *s = &n->store;
-        stream_fetch fetch = {
-                .from = s->now.applied + 1, .applied_term = s->now.term, .clock_us = s->now.clock_us,
-                .checkpoint = s->checkpoint.applied, .wanted = s->wanted > s->now.applied ? s->wanted : 0,
-        };
+        Rq__Fetch body = RQ__FETCH__INIT;
+        Rq__Stuck stuck = RQ__STUCK__INIT;
+        char version[] = "3";
+        body.from_index = s->now.applied + 1;
+        body.applied_term = s->now.term;
+        body.clock_us = s->now.clock_us;
+        body.checkpoint_index = w->tuning.compaction ? s->checkpoint.applied : 0;
+        body.wanted_index = s->wanted > s->now.applied ? s->wanted : 0;
+        body.database_id = (ProtobufCBinaryData) { s->now.applied > 0 ? RQ_UUID_BYTES : 0, s->now.database_id.bytes };
+        body.profile = 1;
+        body.sqlite_version = version;
+        s->asked = true;
         s->stopped = false;
         s->left_out_count = 0;
+        s->marks_told = 0;
         if (s->stuck <= s->now.applied)
                 s->stuck = 0;
-        if (s->now.applied > 0)
-                fetch.database_id = w->database_id;
+        stuck.index = s->stuck;
         world_trace(w, (trace_record) { .event = TRACE_FETCH, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
-                .index = fetch.from, .term = fetch.applied_term });
-        if (shell_on_fetch(n, &fetch))
-                return; /* again, when the log has followed */
-        rq_put_u64(s->stream_id.bytes, rq_rng_next(&w->rng));
-        s->asked = true;
-        s->told = s->now.applied;
-        n->feed_failed = false;
-        rq_err r = driver_fetch(n->driver, &fetch, &s->stream_id);
-        s->awaits_stream = r < 0;
-        if (r < 0 && !s->may_misfit)
-                world_fail(w, "store", "node %u: the store at index %lu of term %lu doesn't fit its log: %s", n->number,
-                           (unsigned long) s->now.applied, (unsigned long) s->now.term,
-                                   driver_stream(n->driver)->misfit);
+                                        .index = body.from_index, .term = body.applied_term });
+        port_store_send(w, n, IPC_FETCH, ++s->link.fetch_sent, &body.base, (rq_bytes) {0});
         if (s->stuck != 0)
-                shell_say_stuck(n, s->stuck);
-        node_plan_turn(w, n);
+                port_store_send(w, n, IPC_STUCK, 0, &stuck.base, (rq_bytes) {0});
 }
 
 void store_linked(world *w, sim_node *n) {
-        if (!n->store.up || !n->up)
-                return;
-        shell_store_up(n);
         if (!n->store.reopening) /* else when that is done */
                 fetch(w, n);
 }
 
-void store_fetch_again(world *w, sim_node *n) {
-        if (n->store.up && n->up)
-                fetch(w, n);
+void store_fetch_again(world *w, sim_node *n) { fetch(w, n); }
+
+void store_rebuild(world *w, sim_node *n) {
+        const raft_index applied = n->store.now.applied;
+        store_die(w, n, false);
+        store_lose(w, n, applied, "its database is rebuilt");
+        world_plan(w, world_random(w, w->tuning.election_us),
+                   (event) { .type = EVENT_STORE_START, .node = (uint8_t) n->number });
 }
 
-void store_send_batch(world *w, sim_node *n, const driver_batch *batch, uint32_t count, const rq_bytes *pieces,
-                      size_t piece_count) {
-        size_t size = 0, at = 0;
-        if (n->store.awaits_stream) /* as in commit_stream_judge() */
-                n->store.stream_id = batch->stream_id;
-        n->store.awaits_stream = false;
-        for (size_t i = 0; i < piece_count; i++)
-                size += pieces[i].size;
-        batch_message *message = malloc(sizeof *message + size);
-        rq_assert(message != NULL);
-        *message = (batch_message) { .batch = *batch, .count = count, .size = size };
-        for (size_t i = 0; i < piece_count; i++) {
-                if (pieces[i].size > 0)
-                        memcpy(message->records + at, pieces[i].data, pieces[i].size);
-                at += pieces[i].size;
-        }
-        uint64_t from_us = n->store.busy_until_us > w->now_us ? n->store.busy_until_us : w->now_us;
-        if (from_us < n->shell->to_store_us) /* behind what was said before, on the same link */
-                from_us = n->shell->to_store_us;
-        n->store.busy_until_us = from_us + LINK_US + (count == 0 ? 0 : world_random(w, APPLY_US) + 5ul * count);
-        n->store.busy_until_us += store_long_write_us(w, n, batch, count);
-        store_route(w, n, batch, count);
-        world_plan(w, n->store.busy_until_us - w->now_us, (event) {
-                .type = EVENT_STORE_BATCH, .node = (uint8_t) n->number, .tag = n->store.incarnation,
-                .number = n->incarnation, .data = message,
+static void take_batch(world *w, sim_node *n, const Rq__Committed *body, rq_bytes records) {
+        store *s = &n->store;
+        batch_message *message = malloc(sizeof *message + records.size);
+        rq_assert(message != NULL && body->stream_id.len == RQ_UUID_BYTES);
+        if (memcmp(s->link.stream_id.bytes, body->stream_id.data, RQ_UUID_BYTES) != 0)
+                s->link.fetch_of_stream = s->link.fetch_handled;
+        memcpy(s->link.stream_id.bytes, body->stream_id.data, RQ_UUID_BYTES);
+        *message = (batch_message) {
+                .batch = { .first = body->first_index, .previous = body->previous_index,
+                           .previous_term = body->previous_term },
+                .fetch = s->link.fetch_of_stream, .count = body->count,
+        };
+        if (records.size > 0)
+                memcpy(message->records, records.data, records.size);
+        uint64_t from_us = s->busy_until_us > w->now_us ? s->busy_until_us : w->now_us;
+        if (from_us < s->link.to_store_us) /* after what was said before, on the same link */
+                from_us = s->link.to_store_us;
+        s->busy_until_us = from_us + LINK_US + (body->count == 0 ? 0 : world_random(w, APPLY_US) + 5ul * body->count);
+        s->busy_until_us += store_long_write_us(w, n, &message->batch, body->count);
+        store_route(w, n, &message->batch, body->count);
+        world_plan(w, s->busy_until_us - w->now_us, (event) {
+                .type = EVENT_STORE_BATCH, .node = (uint8_t) n->number, .tag = s->incarnation, .data = message,
         });
 }
 
-void store_send_read(world *w, sim_node *n, uint64_t request, raft_index index) {
+static void take_read(world *w, sim_node *n, uint64_t request, raft_index index) {
         store_read *read = malloc(sizeof *read);
         rq_assert(read != NULL);
-        *read = (store_read) { .request = request, .index = index, .link_number = n->shell->link_number };
+        *read = (store_read) { .request = request, .index = index, .link_number = n->store.link.number };
         clients_request(w, request)->passed_on = true;
         world_plan(w, LINK_US, (event) {
                 .type = EVENT_STORE_READ, .node = (uint8_t) n->number, .tag = n->store.incarnation, .data = read,
         });
+}
+
+bool store_take_at_once(world *w, sim_node *n, const ipc_frame *frame) {
+        if (frame->type == IPC_COMMITTED) {
+                Rq__Committed *body = rq__committed__unpack(NULL, frame->body.size, frame->body.data);
+                rq_assert(body != NULL);
+                take_batch(w, n, body, frame->payload);
+                rq__committed__free_unpacked(body, NULL);
+        } else if (frame->type == IPC_READ_AT) {
+                Rq__ReadAt *body = rq__read_at__unpack(NULL, frame->body.size, frame->body.data);
+                rq_assert(body != NULL);
+                take_read(w, n, frame->request_id, body->index);
+                rq__read_at__free_unpacked(body, NULL);
+        } else if (frame->type == IPC_MISFIT && !node_is_refuted(n) && !n->store.may_misfit &&
+                   node_parts(n)->node->store.last_fetch.wanted == 0) {
+                world_fail(w, "store", "node %u: the store at index %lu of term %lu doesn't fit its log: %s", n->number,
+                           (unsigned long) n->store.now.applied, (unsigned long) n->store.now.term,
+                           driver_stream(n->driver)->misfit);
+        }
+        return frame->type == IPC_COMMITTED || frame->type == IPC_READ_AT;
 }
 
 static void send_result(world *w, sim_node *n, uint64_t request, raft_index index, uint64_t value) {
@@ -193,7 +206,7 @@ void store_serve_reads(world *w, sim_node *n) {
         store *s = &n->store;
         store_read *list = (store_read *) (void *) s->reads.data;
         size_t count = s->reads.size / sizeof *list, kept = 0;
-        if (count > 0 && shell_is_refuted(n)) { /* nothing is served of it */
+        if (count > 0 && node_is_refuted(n)) { /* nothing is served of it */
                 s->reads.size = 0;
                 check_store_died(w, n);
                 return;
@@ -242,11 +255,14 @@ static bool apply(world *w, sim_node *n, const uint8_t *record) {
         s->now.applied = header.index;
         s->now.term = header.term;
         s->now.clock_us = header.clock_us;
+        s->now.database_id = header.database_id;
         s->now.digest = record_chain(s->now.digest, record);
         check_store_applied(w, n, &header, omitted);
         if (w->tuning.long_writes) /* a read at level none may see it from now on */
                 clients_see(w, header.index);
         store_come_to(w, n, &header, is_write && !omitted ? &request : NULL);
+        if (header.kind == RECORD_DIGEST)
+                store_digest(w, n, header.index, body);
         if (is_write && request.node == n->number && request.gateway == n->gateway && header.index > s->told_before)
                 send_result(w, n, request.number, header.index, 0);
         return true;
@@ -276,25 +292,15 @@ void store_reseed(world *w, sim_node *n, raft_index index) {
         store_fetch_again(w, n);
 }
 
-/* What COMMITTED promises. */
-static bool fits(const store *s, const batch_message *message) {
-        return rq_uuid_equal(&message->batch.stream_id, &s->stream_id) && message->batch.previous == s->now.applied &&
-               (s->now.applied == 0 || message->batch.previous_term == s->now.term);
-}
-
 void store_on_batch(world *w, sim_node *n, const event *e) {
         store *s = &n->store;
-        batch_message *message = e->data;
-        if (!s->up || e->tag != s->incarnation || s->stopped) {
-                free(message);
+        const batch_message *message = e->data;
+        if (!s->up || e->tag != s->incarnation || s->stopped || message->fetch != s->link.fetch_sent)
                 return;
-        }
-        if (!fits(s, message)) {
-                /* Of a stream before: another was asked for. */
-                if (rq_uuid_equal(&message->batch.stream_id, &s->stream_id))
-                        world_fail(w, "store", "node %u: a batch behind index %lu comes to a store at %lu", n->number,
-                                   (unsigned long) message->batch.previous, (unsigned long) s->now.applied);
-                free(message);
+        if (message->batch.previous != s->now.applied ||
+            (s->now.applied > 0 && message->batch.previous_term != s->now.term)) {
+                world_fail(w, "store", "node %u: a batch after index %lu comes to a store at %lu", n->number,
+                           (unsigned long) message->batch.previous, (unsigned long) s->now.applied);
                 return;
         }
         if (message->count > 0 && s->wanted > s->now.applied)
@@ -305,13 +311,10 @@ void store_on_batch(world *w, sim_node *n, const event *e) {
         const uint8_t *record = message->records;
         for (uint32_t i = 0; i < message->count && !w->failed && !s->stopped; i++) {
                 s->stopped = s->stuck != 0 && record_peek_index(record) == s->stuck;
-                if (!s->stopped && !apply(w, n, record)) {
-                        free(message);
+                if (!s->stopped && !apply(w, n, record))
                         return;
-                }
                 record += record_peek_bytes(record);
         }
-        free(message);
         store_serve_reads(w, n);
         store_give_up_if_beyond(n);
         if (s->now.applied > s->checkpoint.applied && world_chance(w, w->tuning.checkpoints)) {
@@ -319,10 +322,7 @@ void store_on_batch(world *w, sim_node *n, const event *e) {
                 world_trace(w, (trace_record) { .event = TRACE_CHECKPOINT, .node = (uint8_t) n->number,
                         .peer = TRACE_NOBODY, .index = s->now.applied });
         }
-        world_plan(w, LINK_US, (event) {
-                .type = EVENT_STORE_APPLIED, .node = (uint8_t) n->number, .tag = n->incarnation,
-                .number = s->incarnation,
-        });
+        store_report(w, n);
 }
 
 void store_on_read(world *w, sim_node *n, const event *e) {
@@ -332,21 +332,4 @@ void store_on_read(world *w, sim_node *n, const event *e) {
                 store_serve_reads(w, n);
                 store_request_horizon(w, n);
         }
-        free(e->data);
-}
-
-void store_on_applied(world *w, sim_node *n, const event *e) {
-        store *s = &n->store;
-        if (!n->up || e->tag != n->incarnation || !s->up || e->number != s->incarnation || !s->asked ||
-            s->now.applied < s->told)
-                return;
-        s->told = s->now.applied;
-        rq_err r = driver_applied(n->driver, s->now.applied, s->checkpoint.applied);
-        if (r < 0)
-                world_fail(w, "store", "node %u: APPLIED %lu is refused: %s", n->number, (unsigned long) s->now.applied,
-                           rq_err_text(r));
-        shell_take_marks(n);
-        world_trace(w, (trace_record) { .event = TRACE_APPLIED, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
-                .index = s->now.applied });
-        node_plan_turn(w, n);
 }

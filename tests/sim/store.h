@@ -6,6 +6,7 @@
 #include "core/driver.h"
 #include "outcome_marks.h"
 #include "events.h"
+#include "ipc/ipc_frame.h"
 
 typedef struct world world;
 typedef struct sim_node sim_node;
@@ -21,6 +22,8 @@ typedef struct store_state {
         uint64_t registers[STORE_REGISTERS]; /* request that wrote it last, 0: none */
         uint64_t outcomes;       /* running hash of what entries came to */
         bool outcomes_differ, odd; /* from the others'; some entry has come to something else here */
+        uint64_t corruption;     /* not 0: rows have changed by themselves, which no write repairs */
+        rq_uuid database_id;
 } store_state;
 
 /* An image that is sent. */
@@ -55,15 +58,30 @@ typedef struct store_named {
         rq_buf queue;            /* its entries that aren't applied, each with the time at which it will be */
 } store_named;
 
+/* A frame on the link between store and consensus. */
+typedef struct store_frame {
+        ipc_type type;
+        uint64_t request_id;
+        size_t body_bytes, payload_bytes;
+        uint8_t data[];
+} store_frame;
+
+typedef struct store_link {
+        uint64_t number;                     /* frames of an earlier link are lost */
+        uint64_t to_store_us, from_store_us; /* when the last frame arrives */
+        /* Each FETCH has a serial number. A stream counts if it began after consensus had handled the latest one. */
+        uint64_t fetch_sent, fetch_handled, fetch_of_stream;
+        rq_uuid stream_id;
+} store_link;
+
 typedef struct store {
         store_state now;         /* also survives the process: the runtime folder */
         store_state checkpoint;  /* survives the machine */
         bool up;
         uint64_t incarnation;
-        rq_uuid stream_id;
+        store_link link;
         bool asked;              /* FETCH is out */
-        bool awaits_stream;      /* FETCH was refused; consensus opens the stream if its log catches up */
-        raft_index told;         /* APPLIED is out */
+        raft_index marks_told;
         uint64_t busy_until_us;
         rq_buf reads;            /* store_read: wait for their index */
         uint64_t read_count;
@@ -90,10 +108,10 @@ void store_die(world *w, sim_node *n, bool machine);
 /* The link to consensus is there (again). */
 void store_linked(world *w, sim_node *n);
 
-/* From consensus; records are copied. */
-void store_send_batch(world *w, sim_node *n, const driver_batch *batch, uint32_t count, const rq_bytes *pieces,
-                      size_t piece_count);
-void store_send_read(world *w, sim_node *n, uint64_t request, raft_index index);
+/* Called as consensus sends the frame. False: it is to arrive by store_on_frame(). */
+bool store_take_at_once(world *w, sim_node *n, const ipc_frame *frame);
+/* Its process ends, and the next one asks for another node's database. */
+void store_rebuild(world *w, sim_node *n);
 
 /* Snapshots (store_snapshots.c). */
 void store_on_frame(world *w, sim_node *n, const event *e);
@@ -112,6 +130,8 @@ void store_wipe(world *w, sim_node *n);
 typedef struct request_body request_body;
 void store_come_to(world *w, sim_node *n, const record_header *header, const request_body *write);
 void store_set_aside(world *w, sim_node *n, raft_index index, uint64_t own, uint64_t majority);
+void store_digest(world *w, sim_node *n, raft_index index, rq_bytes entry);
+void store_report(world *w, sim_node *n); /* APPLIED */
 bool store_differs(const store_state *s); /* from what the log says */
 
 /* Long writes, and the read horizon (store_horizon.c). */
@@ -131,7 +151,6 @@ void store_reseed(world *w, sim_node *n, raft_index index);
 
 void store_on_batch(world *w, sim_node *n, const event *e);
 void store_on_read(world *w, sim_node *n, const event *e);
-void store_on_applied(world *w, sim_node *n, const event *e);
 
 /* The body of a record, and a query. */
 enum { REQUEST_BYTES = 24 };

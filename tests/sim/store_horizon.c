@@ -6,9 +6,9 @@
 #include "base/assert.h"
 #include "base/checksum.h"
 #include "consensus.pb-c.h"
-#include "world.h"
+#include "ports/ports.h"
 
-enum { LONG_WRITE_ONE_IN = 24, LONG_WRITE_US_MAX = 2500 * 1000, NAMED_LONG_ONE_IN = 8, PACKED_BYTES = 48 };
+enum { LONG_WRITE_ONE_IN = 24, LONG_WRITE_US_MAX = 2500 * 1000, NAMED_LONG_ONE_IN = 8 };
 
 typedef struct queued_entry { raft_index index; uint64_t done_us; } queued_entry;
 
@@ -83,18 +83,13 @@ void store_named_floors(world *w, raft_index ret_floors[static STORE_NAMED]) {
 
 /* --- the horizon ---------------------------------------------------------------- */
 
-static void say(sim_node *n, ipc_type type, uint64_t token, const Rq__Horizon *body) {
-        uint8_t packed[PACKED_BYTES];
-        shell_say_for(n, type, token, rq_bytes_of(packed, rq__horizon__pack(body, packed)));
-}
-
 void store_request_horizon(world *w, sim_node *n) {
         Rq__Horizon body = RQ__HORIZON__INIT;
         if (!w->tuning.long_writes || n->store.reads.size == 0)
                 return;
-        say(n, IPC_HORIZON, n->store.read_count, &body);
+        port_store_send(w, n, IPC_HORIZON, n->store.read_count, &body.base, (rq_bytes) {0});
         body.database = 1 + world_random(w, STORE_NAMED);
-        say(n, IPC_HORIZON, n->store.read_count, &body);
+        port_store_send(w, n, IPC_HORIZON, n->store.read_count, &body.base, (rq_bytes) {0});
 }
 
 void store_on_horizon(world *w, sim_node *n, uint64_t token, rq_bytes packed) {
@@ -103,7 +98,7 @@ void store_on_horizon(world *w, sim_node *n, uint64_t token, rq_bytes packed) {
         rq_assert(body != NULL && body->database <= STORE_NAMED);
         for (size_t i = 0; i < n->store.reads.size / sizeof *list; i++) {
                 const sim_request *r = clients_request(w, list[i].request);
-                if (list[i].number > token || list[i].link_number != n->shell->link_number ||
+                if (list[i].number > token || list[i].link_number != n->store.link.number ||
                     r->level == DRIVER_READ_STRONG || list[i].index <= body->bound)
                         continue;
                 check_horizon(w, list[i].request, r, body->database, body->bound);
@@ -130,5 +125,5 @@ void store_on_visible(world *w, sim_node *n, uint64_t token, rq_bytes packed) {
         }
         rq__horizon__free_unpacked(asked, NULL);
         body.bound = n->store.reopening || !n->store.asked ? UINT64_MAX : body.reached;
-        say(n, IPC_VISIBLE, token, &body);
+        port_store_send(w, n, IPC_VISIBLE, token, &body.base, (rq_bytes) {0});
 }

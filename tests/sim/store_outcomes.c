@@ -2,10 +2,12 @@
  * some writes come to something else on one node, as with another processor: to another value, and every other time the
  * write itself says something else, too. */
 #include "base/assert.h"
+#include "base/assert.h"
 #include "base/checksum.h"
-#include "world.h"
+#include "digest_entry.h"
+#include "ports/ports.h"
 
-enum { MARK_ENTRIES = 16, DIGEST_ENTRIES = 24, ODD_WRITES = 24, RESTART_US = 5000 };
+enum { MARK_ENTRIES = 16, ODD_WRITES = 24, RESTART_US = 5000 };
 
 static uint64_t dice_of(const world *w, uint64_t request) { return rq_hash_mix(w->o.seed + 1, request); }
 
@@ -16,14 +18,14 @@ static bool comes_out_odd(const world *w, const sim_node *n, uint64_t request) {
 }
 
 static uint64_t content_of(const store_state *s) {
-        uint64_t hash = 1;
+        uint64_t hash = 1 + s->corruption;
         for (size_t i = 0; i < STORE_REGISTERS; i++)
                 hash = rq_hash_mix(hash, s->registers[i]);
         return hash | 1;
 }
 
 bool store_differs(const store_state *s) {
-        bool differs = s->outcomes_differ;
+        bool differs = s->outcomes_differ || s->corruption != 0;
         for (size_t i = 0; i < STORE_REGISTERS; i++)
                 differs |= (s->registers[i] & STORE_ODD_VALUE) != 0;
         return differs;
@@ -42,12 +44,45 @@ void store_come_to(world *w, sim_node *n, const record_header *header, const req
                 }
         }
         s->now.outcomes = rq_hash_mix(s->now.outcomes, said);
-        if (!w->tuning.compares)
-                return;
-        if (header->index % MARK_ENTRIES == 0)
+        if (w->tuning.compares && header->index % MARK_ENTRIES == 0)
                 outcome_marks_add(&s->marks, (outcome_mark) { .index = header->index, .hash = s->now.outcomes });
-        if (header->index % DIGEST_ENTRIES == 0)
-                outcome_marks_add(&s->digests, (outcome_mark) { .index = header->index, .hash = content_of(&s->now) });
+}
+
+/* The whole database is one piece. */
+void store_digest(world *w, sim_node *n, raft_index index, rq_bytes entry) {
+        Rq__Digest body = RQ__DIGEST__INIT;
+        digest_entry asked;
+        rq_assert(digest_entry_decode(entry, &asked) >= 0);
+        body.index = index;
+        body.hash = content_of(&n->store.now);
+        body.rows = 1;
+        body.end = true;
+        body.tag = asked.tag;
+        outcome_marks_add(&n->store.digests, (outcome_mark) { .index = index, .hash = body.hash });
+        port_store_send(w, n, IPC_DIGEST, 0, &body.base, (rq_bytes) {0});
+}
+
+void store_report(world *w, sim_node *n) {
+        enum { MARKS_MAX = 64 };
+        store *s = &n->store;
+        Rq__OutcomeMark marks[MARKS_MAX], *pointers[MARKS_MAX];
+        Rq__Applied body = RQ__APPLIED__INIT;
+        body.applied_index = s->now.applied;
+        body.checkpoint_index = w->tuning.compaction ? s->checkpoint.applied : 0;
+        body.marks = pointers;
+        for (size_t i = 0; i < s->marks.count && body.n_marks < MARKS_MAX; i++) {
+                if (s->marks.v[i].index <= s->marks_told)
+                        continue;
+                Rq__OutcomeMark *mark = pointers[body.n_marks] = &marks[body.n_marks];
+                rq__outcome_mark__init(mark);
+                mark->index = s->marks_told = s->marks.v[i].index;
+                mark->hash = s->marks.v[i].hash;
+                mark->database = mark->index % 3; /* the one running hash is spread over three databases */
+                body.n_marks++;
+        }
+        world_trace(w, (trace_record) { .event = TRACE_APPLIED, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
+                                        .index = s->now.applied });
+        port_store_send(w, n, IPC_APPLIED, 0, &body.base, (rq_bytes) {0});
 }
 
 static bool has_said(const store *s, raft_index index, uint64_t hash) {

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/checksum.h"
 #include "consensus.pb-c.h"
-#include "world.h"
+#include "ports/ports.h"
 
 enum {
         CHUNK_BYTES    = 1024,
@@ -15,7 +15,6 @@ enum {
         CHECKPOINT_US  = 200,
         SWAP_US        = 500,   /* to make what is staged the database */
         REOPEN_US      = 3000,
-        BODY_BYTES     = 256,
 };
 
 static void fill_chunk(uint8_t out[static CHUNK_BYTES], uint64_t digest, uint64_t offset) {
@@ -44,14 +43,12 @@ static uint64_t image_bytes(const world *w, uint64_t digest) {
 /* --- out ------------------------------------------------------------------------------ */
 
 static void say_failed(sim_node *n, uint64_t session, const char *text) {
-        uint8_t packed[BODY_BYTES];
         Rq__SnapshotFailed body = RQ__SNAPSHOT_FAILED__INIT;
         char shown[100];
         (void) snprintf(shown, sizeof shown, "%s", text);
         body.session = session;
         body.text = shown;
-        shell_say(n, IPC_SNAPSHOT_FAILED, rq_bytes_of(packed, rq__snapshot_failed__pack(&body, packed)),
-                  (rq_bytes) { 0 });
+        port_store_send(world_running(), n, IPC_SNAPSHOT_FAILED, 0, &body.base, (rq_bytes) { 0 });
 }
 
 static store_out *find_out(store *s, uint64_t session) {
@@ -73,7 +70,7 @@ static void plan_pump(world *w, sim_node *n, store_out *o, uint64_t after_us) {
 }
 
 static void say_head(world *w, sim_node *n, store_out *o) {
-        uint8_t packed[BODY_BYTES], state[sizeof(store_state)];
+        uint8_t state[sizeof(store_state)];
         Rq__SnapshotHead body = RQ__SNAPSHOT_HEAD__INIT;
         Rq__ImageId id = RQ__IMAGE_ID__INIT;
         rq_uuid disk_id = n->disk_uuid;
@@ -87,8 +84,7 @@ static void say_head(world *w, sim_node *n, store_out *o) {
         body.bytes = o->bytes;
         body.clock_us = o->image.clock_us;
         memcpy(state, &o->image, sizeof state);
-        shell_say(n, IPC_SNAPSHOT_HEAD, rq_bytes_of(packed, rq__snapshot_head__pack(&body, packed)),
-                  rq_bytes_of(state, sizeof state));
+        port_store_send(world_running(), n, IPC_SNAPSHOT_HEAD, 0, &body.base, rq_bytes_of(state, sizeof state));
 }
 
 static void try_open(world *w, sim_node *n, store_out *o) {
@@ -111,7 +107,7 @@ static void try_open(world *w, sim_node *n, store_out *o) {
 }
 
 static void send_chunk(sim_node *n, store_out *o) {
-        uint8_t packed[BODY_BYTES], data[CHUNK_BYTES];
+        uint8_t data[CHUNK_BYTES];
         Rq__SnapshotChunk body = RQ__SNAPSHOT_CHUNK__INIT;
         fill_chunk(data, o->image.digest, o->next);
         body.session = o->session;
@@ -119,8 +115,7 @@ static void send_chunk(sim_node *n, store_out *o) {
         body.raw_bytes = CHUNK_BYTES;
         body.crc = rq_crc32c(0, data, sizeof data);
         o->next += CHUNK_BYTES;
-        shell_say(n, IPC_SNAPSHOT_CHUNK, rq_bytes_of(packed, rq__snapshot_chunk__pack(&body, packed)),
-                  rq_bytes_of(data, sizeof data));
+        port_store_send(world_running(), n, IPC_SNAPSHOT_CHUNK, 0, &body.base, rq_bytes_of(data, sizeof data));
 }
 
 void store_on_pump(world *w, sim_node *n, const event *e) {
@@ -162,7 +157,6 @@ static void on_read(world *w, sim_node *n, const Rq__SnapshotRead *m) {
 /* --- in ------------------------------------------------------------------------------- */
 
 static void say_install(sim_node *n, Rq__InstallState__Phase phase, const char *text) {
-        uint8_t packed[BODY_BYTES];
         char shown[100];
         Rq__InstallState body = RQ__INSTALL_STATE__INIT;
         (void) snprintf(shown, sizeof shown, "%s", text);
@@ -174,7 +168,7 @@ static void say_install(sim_node *n, Rq__InstallState__Phase phase, const char *
                 body.index = n->store.now.applied;
                 body.term = n->store.now.term;
         }
-        shell_say(n, IPC_INSTALL_STATE, rq_bytes_of(packed, rq__install_state__pack(&body, packed)), (rq_bytes) {0});
+        port_store_send(world_running(), n, IPC_INSTALL_STATE, 0, &body.base, (rq_bytes) {0});
 }
 
 static bool is_beyond(const store *s) { return s->in.forward_only && s->now.applied >= s->in.image.applied; }
@@ -270,7 +264,7 @@ void store_on_swap(world *w, sim_node *n, const event *e) {
         s->reopening = true;
         s->asked = false;
         s->may_misfit = true;
-        s->stream_id = (rq_uuid) {0};
+        s->link.fetch_sent++; /* ends the stream */
         for (size_t i = 0; i < STORE_OUT_MAX; i++)
                 if (s->out[i].session != 0) {
                         say_failed(n, s->out[i].session, "the database was replaced");
@@ -287,13 +281,12 @@ void store_on_swap(world *w, sim_node *n, const event *e) {
 
 void store_on_reopened(world *w, sim_node *n, const event *e) {
         store *s = &n->store;
-        (void) w;
         if (!s->up || e->tag != s->incarnation || !s->reopening)
                 return;
         s->reopening = false;
         say_install(n, RQ__INSTALL_STATE__PHASE__DONE, "");
         s->in = (store_in) {0};
-        shell_say(n, IPC_FETCH, (rq_bytes) {0}, (rq_bytes) {0});
+        store_fetch_again(w, n);
 }
 
 /* The log brought what the snapshot was for. */
@@ -305,15 +298,11 @@ void store_give_up_if_beyond(sim_node *n) {
 /* --- frames, and the link ---------------------------------------------------------------- */
 
 void store_on_frame(world *w, sim_node *n, const event *e) {
-        store_frame *f = e->data;
+        const store_frame *f = e->data;
         const rq_bytes body = rq_bytes_of(f->data, f->body_bytes),
                        payload = rq_bytes_of(f->data + f->body_bytes, f->payload_bytes);
-        bool lost = !n->store.up || e->tag != n->store.incarnation || n->shell == NULL ||
-                    e->number != n->shell->link_number;
-        if (lost) {
-                free(f);
+        if (!n->store.up || e->tag != n->store.incarnation || e->number != n->store.link.number)
                 return;
-        }
         switch (f->type) {
         case IPC_SNAPSHOT_OPEN: {
                 Rq__SnapshotOpen *m = rq__snapshot_open__unpack(NULL, body.size, body.data);
@@ -362,6 +351,10 @@ void store_on_frame(world *w, sim_node *n, const event *e) {
                 rq__leave_out__free_unpacked(m, NULL);
                 break;
         }
+        case IPC_MISFIT:
+                if (node_is_refuted(n))
+                        faults_on_refuted(w, n);
+                break;
         case IPC_HORIZON:
                 store_on_horizon(w, n, f->request_id, body);
                 break;
@@ -385,7 +378,6 @@ void store_on_frame(world *w, sim_node *n, const event *e) {
         default:
                 rq_assert(false);
         }
-        free(f);
 }
 
 void store_consensus_down(sim_node *n) { memset(n->store.out, 0, sizeof n->store.out); }

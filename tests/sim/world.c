@@ -1,13 +1,15 @@
 #include "world.h"
 
-#include <malloc.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/checksum.h"
-#include "core/membership.h"
+#include "base/cleanup.h"
+#include "ports/ports.h"
+#include "preformed.h"
 
 enum { QUIET_US = 40000000 /* virtual time that progress may need */, STEPS_TO_PROGRESS = 400000 };
 
@@ -33,6 +35,11 @@ void world_trace(world *w, trace_record record) {
         trace_add(&w->trace, &record);
 }
 
+void world_note(world *w, const sim_node *n, const char *note) {
+        world_trace(w, (trace_record) { .event = TRACE_FAULT, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
+                                        .note = note });
+}
+
 void world_fail(world *w, const char *checker, const char *format, ...) {
         if (w->failed)
                 return;
@@ -46,7 +53,7 @@ void world_fail(world *w, const char *checker, const char *format, ...) {
 
 sim_node *world_node_of(const world *w, raft_id id) {
         for (unsigned i = 0; i < w->node_count; i++)
-                if (w->nodes[i]->id == id)
+                if (w->nodes[i]->id == id && id != 0 && !w->nodes[i]->outside)
                         return w->nodes[i];
         return NULL;
 }
@@ -76,7 +83,7 @@ static void tune(world *w) {
         t->clients = 1 + (unsigned) world_random(w, 12);
         t->body_bytes = (unsigned) one_of(w, (const uint64_t[]) { 1, 1, 200, 200, 3000, 30000 }, 6);
         t->compaction = world_chance(w, 500);
-        t->snapshot_pace = one_of(w, (const uint64_t[]) { 4, 10, 50 }, 3);
+        t->pace = one_of(w, (const uint64_t[]) { 4, 10, 50 }, 3);
         t->image_chunks = one_of(w, (const uint64_t[]) { 1, 8, 40 }, 3);
         t->chunk_us = one_of(w, (const uint64_t[]) { 20, 500, 5000 }, 3);
         t->log_kept_bytes = 16384 * (1 + world_random(w, 5));
@@ -100,6 +107,13 @@ static void tune(world *w) {
         }
         t->clients += t->long_writes ? 2 : 0;
         t->refusals = calm ? 0 : (unsigned) one_of(w, (const uint64_t[]) { 0, 0, 10, 200 }, 4);
+        if (w->o.mode == WORLD_LIFE) { /* long waits must take few steps */
+                t->pace = world_chance(w, 500) ? 10 : 50;
+                t->clients = 1 + t->clients % 4;
+                t->think_us = thinks[1 + world_random(w, 2)];
+                t->body_bytes = (unsigned) one_of(w, (const uint64_t[]) { 200, 8000, 30000 }, 3);
+                t->obstacles = t->differing = false;
+        }
         if (w->o.mode != WORLD_DUEL)
                 return;
         t->heartbeat_us = one_of(w, heartbeats, 2);
@@ -126,36 +140,10 @@ static void tune_witness(world *w) {
         if (!t->witness)
                 return;
         t->differing = false; /* two databases can't outvote each other */
-        t->quiet_us = t->heartbeat_us * (rq_hash_mix(w->o.seed, 5) % 11);
         /* A log that is full, and a disk that is lost, are two failures. */
-        const bool loses = w->faults.weights[FAULT_ROT] > 0 || w->faults.weights[FAULT_WIPE] > 0;
-        t->witness_bytes = loses ? UINT64_MAX : t->segment_bytes * (1 + rq_hash_mix(w->o.seed, 6) % 8);
-}
-
-static void found_cluster(world *w) {
-        membership members = { .count = w->founder_count };
-        for (unsigned i = 0; i < w->founder_count; i++) {
-                members.members[i] = node_member(w->nodes[i]);
-                members.members[i].voter = true;
-        }
-        rq_buf record = {0}, body = {0};
-        rq_assert(membership_encode(&members, &body) >= 0 && rq_buf_reserve(&record,
-                        RECORD_HEADER_BYTES + body.size) >= 0);
-        record_header header = {
-                .kind = RECORD_CONFIGURATION, .feature_level = record_kind_level(RECORD_CONFIGURATION), .index = 1,
-                .term = 1,
-                .clock_us = 1700000000000000, .database_id = w->database_id,
-        };
-        record_header_encode(record.data, &header, rq_buf_bytes(&body));
-        memcpy(record.data + RECORD_HEADER_BYTES, body.data, body.size);
-        record.size = RECORD_HEADER_BYTES + body.size;
-        for (unsigned i = 0; i < w->node_count; i++)
-                if (i < w->founder_count)
-                        node_found(w, w->nodes[i], rq_buf_bytes(&record));
-                else
-                        node_prepare_joining(w, w->nodes[i]);
-        rq_buf_done(&record);
-        rq_buf_done(&body);
+        const bool loses = w->faults.weights[FAULT_ROT] > 0 || w->faults.weights[FAULT_WIPE] > 0 ||
+                           w->o.mode == WORLD_LIFE;
+        t->witness_bytes = loses || !t->snapshots ? INT64_MAX : t->segment_bytes * (1 + rq_hash_mix(w->o.seed, 6) % 8);
 }
 
 static void build(world *w) {
@@ -171,12 +159,11 @@ static void build(world *w) {
         tune_witness(w);
         if (w->o.mode == WORLD_DUEL)
                 w->node_count++;
-        else if (w->faults.weights[FAULT_CONFIGURE] > 0)
+        else if (w->faults.weights[FAULT_CONFIGURE] > 0 || w->o.mode == WORLD_LIFE)
                 w->node_count += (unsigned) world_random(w, 3);
-        rq_put_u64(w->database_id.bytes, rq_rng_next(&w->rng) | 1);
         for (unsigned i = 0; i < w->node_count; i++)
                 w->nodes[i] = node_new(w, i);
-        found_cluster(w);
+        (w->o.mode == WORLD_LIFE ? operator_start : preformed_create)(w);
         for (unsigned i = 0; i < w->node_count; i++) {
                 store_start(w, w->nodes[i]);
                 node_start_later(w, w->nodes[i], world_random(w, 20000));
@@ -189,63 +176,45 @@ static void build(world *w) {
 }
 
 static void tear_down(world *w) {
+        w->o.trace_out = w->trace.out = NULL;
+        for (unsigned i = 0; i < w->node_count; i++)
+                node_die(w, w->nodes[i], NODE_KILLED);
         for (unsigned i = 0; i < w->node_count; i++)
                 w->nodes[i] = node_free(w->nodes[i]);
-        net_done(&w->net);
+        operator_done(&w->operator);
         events_done(&w->events);
         clients_done(&w->clients);
         checks_done(&w->checks);
 }
 
-/* Of a process that isn't there any more. */
-static bool is_void(const event *e, const sim_node *n) { return !n->up || e->tag != n->incarnation; }
-
-static void handle_node(world *w, const event *e, sim_node *n) {
+/* Events of one process. Those of an earlier one are void. */
+static void handle_in_process(world *w, const event *e, sim_node *n) {
+        if (e->tag != n->incarnation)
+                return;
         switch (e->type) {
-        case EVENT_TURN:
-                if (!is_void(e, n))
-                        node_on_turn(w, n);
-                break;
-        case EVENT_TIMER:
-                if (!is_void(e, n))
-                        node_on_timer(w, n, e->number);
-                break;
-        case EVENT_DISK:
-                if (!is_void(e, n))
-                        node_on_disk(w, n);
-                break;
-        case EVENT_START:
-                if (e->tag == n->incarnation)
-                        node_start(w, n);
-                break;
-        case EVENT_RESTART:
-                if (is_void(e, n))
-                        break;
-                world_trace(w, (trace_record) { .event = TRACE_RESTART, .node = (uint8_t) n->number,
-                        .peer = TRACE_NOBODY });
-                node_die(w, n, NODE_KILLED);
-                node_start_later(w, n, 1000 + world_random(w, 20000));
-                break;
-        case EVENT_PACKET: net_on_packet(w, e); break;
-        case EVENT_LINK: net_on_link(w, e); break;
-        case EVENT_STORE_START:
-                if (!n->store.up)
-                        store_start(w, n);
-                break;
-        case EVENT_STORE_BATCH: store_on_batch(w, n, e); break;
-        case EVENT_STORE_READ: store_on_read(w, n, e); break;
-        case EVENT_STORE_APPLIED: store_on_applied(w, n, e); break;
-        case EVENT_STORE_FRAME: store_on_frame(w, n, e); break;
-        case EVENT_STORE_PUMP: store_on_pump(w, n, e); break;
-        case EVENT_STORE_SWAP: store_on_swap(w, n, e); break;
-        case EVENT_STORE_REOPENED: store_on_reopened(w, n, e); break;
-        case EVENT_STORE_SAYS: shell_on_said(n, e); break;
-        case EVENT_REBASE:
-                if (!is_void(e, n))
-                        shell_on_rebase(w, n);
-                break;
-        default: break;
+        case EVENT_START: node_start(w, n); break;
+        case EVENT_TASKS: port_loop_on_tasks(w, n); break;
+        case EVENT_TIMER: port_loop_on_timer(w, n, e->number); break;
+        case EVENT_DISK: port_writer_on_batch(w, n, e->number); break;
+        case EVENT_STORE_LINK: port_store_on_link(w, n); break;
+        case EVENT_STORE_SAYS: port_store_on_frame(w, n, e); break;
+        default: rq_assert(false);
         }
+}
+
+/* False: the event waits, in order, until its process continues. */
+static bool handle_unless_paused(world *w, const event *e, sim_node *n) {
+        if (n->paused_until_us > e->at_us) {
+                world_plan(w, n->paused_until_us - w->now_us, *e);
+                return false;
+        }
+        switch (e->type) {
+        case EVENT_CONNECT: net_on_connect(w, e); break;
+        case EVENT_PACKET: net_on_packet(w, e); break;
+        case EVENT_STRAY: net_on_stray(w, e); break;
+        default: handle_in_process(w, e, n); break;
+        }
+        return true;
 }
 
 static void handle(world *w, const event *e) {
@@ -256,21 +225,23 @@ static void handle(world *w, const event *e) {
         case EVENT_FAULT: faults_on_fault(w); break;
         case EVENT_DUEL: duels_on_duel(w); break;
         case EVENT_COPY: copies_on_copy(w); break;
-        case EVENT_PONG: copies_on_pong(w, e); break;
+        case EVENT_RELIST: preformed_on_tick(w); break;
+        case EVENT_OPERATOR: operator_on_tick(w); break;
         case EVENT_HEAL_CUT: faults_on_heal_cut(w, e); break;
         case EVENT_HEAL_DISK: faults_on_heal_disk(w, e); break;
-        default: {
-                sim_node *n = w->nodes[e->node];
-                bool of_others = e->type == EVENT_LINK || (e->type >= EVENT_STORE_START && e->type <= EVENT_STORE_READ);
-                if (n->paused_until_us > e->at_us && !of_others) { /* waits for it, in order */
-                        event later = *e;
-                        world_plan(w, n->paused_until_us - w->now_us, later);
-                        break;
-                }
-                handle_node(w, e, n);
-                break;
+        case EVENT_TIMEOUT: net_on_timeout(w, e); break;
+        case EVENT_STORE_START: store_start(w, w->nodes[e->node]); break;
+        case EVENT_STORE_BATCH: store_on_batch(w, w->nodes[e->node], e); break;
+        case EVENT_STORE_READ: store_on_read(w, w->nodes[e->node], e); break;
+        case EVENT_STORE_FRAME: store_on_frame(w, w->nodes[e->node], e); break;
+        case EVENT_STORE_PUMP: store_on_pump(w, w->nodes[e->node], e); break;
+        case EVENT_STORE_SWAP: store_on_swap(w, w->nodes[e->node], e); break;
+        case EVENT_STORE_REOPENED: store_on_reopened(w, w->nodes[e->node], e); break;
+        default:
+                if (!handle_unless_paused(w, e, w->nodes[e->node]))
+                        return;
         }
-        }
+        free(e->data);
 }
 
 static bool step(world *w) {
@@ -294,6 +265,7 @@ static world_result result_of(const world *w) {
                 .set_aside = w->checks.set_aside, .witnesses = w->tuning.witness,
                 .witness_terms = w->checks.witness_terms, .horizon_reads = w->clients.horizon_reads,
         };
+        memcpy(r.operations, w->operator.counts, sizeof r.operations);
         memcpy(r.failure, w->failure, sizeof r.failure);
         for (unsigned i = 0; i < w->node_count; i++)
                 r.restarts += w->nodes[i]->incarnation;
@@ -302,8 +274,12 @@ static world_result result_of(const world *w) {
 
 static void require_progress(world *w) {
         faults_heal(w);
-        uint64_t until_us = w->now_us + QUIET_US, until_step = w->steps_done + STEPS_TO_PROGRESS;
-        while (!w->failed && !check_progress(w)) {
+        uint64_t until_us = 0, until_step = 0;
+        for (unsigned finished = UINT_MAX; !w->failed && !check_progress(w);) {
+                if (RQ_TAKE(finished, w->operator.finished) != w->operator.finished) { /* a limit per operation */
+                        until_us = w->now_us + QUIET_US;
+                        until_step = w->steps_done + STEPS_TO_PROGRESS;
+                }
                 if (w->now_us > until_us || w->steps_done > until_step) {
                         world_fail(w, "progress", "no progress within %lu s after everything was healed",
                                    (unsigned long) (QUIET_US / 1000000));
@@ -330,6 +306,10 @@ world_result world_run(const world_options *options, unsigned trace_count) {
                 require_progress(w);
         if (w->failed)
                 trace_print_last(&w->trace, stderr, trace_count);
+        if (w->failed && w->o.trace_out != NULL)
+                (void) fflush(w->o.trace_out);
+        for (unsigned i = 0; w->failed && i < w->node_count; i++)
+                node_describe(w, w->nodes[i], stderr);
         world_result result = result_of(w);
         tear_down(w);
         running = NULL;

@@ -1,7 +1,6 @@
-/* A room of machines in one process, all of it decided by one seed: several
- * nodes' real core, driver and log files; a network, disks, stores and clients
- * that are models; faults; and checkers that watch from outside. Time is virtual,
- * in microseconds. docs/internals/simulator.md says how to use it. */
+/* Several machines in one process, all decided by one seed. Each runs production's consensus node. The network, disks,
+ * stores and clients are models, and checkers watch from outside. Time is virtual, in microseconds.
+ * docs/internals/simulator.md says how to use it. */
 #ifndef RQ_SIM_WORLD_H
 #define RQ_SIM_WORLD_H
 
@@ -13,7 +12,7 @@
 #include "faults.h"
 #include "net.h"
 #include "node.h"
-#include "shell.h"
+#include "operator.h"
 #include "trace.h"
 
 enum { WORLD_NODES_MAX = 8 };
@@ -24,6 +23,7 @@ typedef enum world_mode {
         WORLD_FAULTS,
         WORLD_WILD,    /* also single messages get lost, doubled, late by any time; disks rot without a limit */
         WORLD_DUEL,    /* few faults by chance, many that are aimed at who leads: duels.h */
+        WORLD_LIFE,    /* from empty disks on, with an operator: operator.h */
 } world_mode;
 
 typedef struct world_options {
@@ -50,7 +50,9 @@ typedef struct world_tuning {
         bool snapshots;          /* compaction passes who is behind, who then gets a snapshot */
         uint64_t log_kept_bytes; /* then: of the log, for who is behind */
         uint64_t log_held_bytes; /* for who gets a snapshot */
-        uint64_t snapshot_pace;  /* so many times faster go the intervals of sending them */
+        /* The nodes' clocks run so many times faster than virtual time, and Raft's times are set that much longer. So
+         * production's fixed intervals of seconds end within a run. */
+        uint64_t pace;
         uint64_t image_chunks, chunk_us; /* of a snapshot, at most; between two */
         bool obstacles;          /* some writes end the stores that apply them */
         bool long_writes;        /* some writes take long, and reads are served at the read horizon */
@@ -59,7 +61,6 @@ typedef struct world_tuning {
         bool copies;             /* of nodes' folders are started beside them: copies.h */
         bool witness;            /* the third of three founders is one */
         uint64_t witness_bytes;  /* what it keeps for a full voter */
-        uint64_t quiet_us;       /* between two appends to it while it isn't needed */
         unsigned refusals;       /* of forwards that a leader could take, in 1000 */
         uint64_t drift_ppm;      /* of clocks, at most */
 } world_tuning;
@@ -73,12 +74,12 @@ typedef struct world {
         trace trace;
         sim_node *nodes[WORLD_NODES_MAX];
         unsigned node_count, founder_count; /* the others may be added to the cluster later */
-        rq_uuid database_id;
         net net;
         clients clients;
         faults faults;
         duels duels;
         copies copies;
+        operator operator;
         checks checks;
         bool healed;             /* no more faults: everything gets better */
         bool failed;
@@ -94,6 +95,7 @@ typedef struct world_result {
         uint64_t witnesses, witness_terms; /* runs with one; terms in which it led */
         uint64_t horizon_reads;     /* served at the read horizon, before their commit index was applied */
         uint64_t set_aside;         /* databases that differed */
+        unsigned operations[OPERATIONS_COUNT];
 } world_result;
 
 /* Runs one seed to its end. trace_count: last events to print to stderr if it fails. */
@@ -109,6 +111,7 @@ uint64_t world_random(world *w, uint64_t bound);                 /* below bound;
 bool world_chance(world *w, uint64_t per_mille);
 void world_plan(world *w, uint64_t after_us, event new);          /* new.at_us is filled in */
 void world_trace(world *w, trace_record record);                  /* record.at_us is filled in */
+void world_note(world *w, const sim_node *n, const char *note); /* traces a fault; static text */
 /* A checker's verdict: the run ends. Only the first one counts. */
 void world_fail(world *w, const char *checker, const char *format, ...) __attribute__((format(printf, 3, 4)));
 sim_node *world_node_of(const world *w, raft_id id);                  /* NULL: nobody has this id now */

@@ -81,9 +81,11 @@ static bool admits_large(struct disk_space *d, uint64_t record_bytes, refusal *r
         const uint64_t for_store = 2 * for_log + unstored_bytes(d);
         const uint64_t reserve = LOG_AHEAD_SEGMENTS * d->node->o.config.segment_bytes;
         const int log_fd = d->node->o.dir_fd;
-        RQ_CLEANUP(rq_closep) int store_fd = openat(log_fd, "../store", O_PATH | O_DIRECTORY | O_CLOEXEC);
+        const log_io *io = d->node->o.io;
+        RQ_CLEANUP(rq_closep) int store_fd = io->open(io->arg, log_fd, "../store", O_PATH | O_DIRECTORY);
         struct stat log, store;
-        if (store_fd < 0 || fstat(log_fd, &log) < 0 || fstat(store_fd, &store) < 0 || log.st_dev == store.st_dev)
+        if (store_fd < 0 || io->stat(io->arg, log_fd, ".", &log) < 0 ||
+            io->stat(io->arg, log_fd, "../store", &store) < 0 || log.st_dev == store.st_dev)
                 return has_free(d, log_fd, for_log + for_store + reserve, ret_refusal);
         return has_free(d, log_fd, for_log + reserve, ret_refusal) &&
                has_free(d, store_fd, for_store + reserve, ret_refusal);

@@ -58,6 +58,11 @@ static int kernel_unlink(void *arg, int dir_fd, const char *name) {
         return unlinkat(dir_fd, name, 0);
 }
 
+static int kernel_stat(void *arg, int dir_fd, const char *name, struct stat *ret_stat) {
+        (void) arg;
+        return fstatat(dir_fd, name, ret_stat, 0);
+}
+
 static void close_dirp(DIR **dir) {
         if (*dir != NULL)
                 (void) closedir(*dir);
@@ -91,7 +96,7 @@ const log_io *log_io_kernel(void) {
                 .open = kernel_open, .pwritev = kernel_pwritev, .pread = kernel_pread,
                 .fdatasync = kernel_fdatasync, .fsync = kernel_fsync, .fallocate = kernel_fallocate,
                 .rename = kernel_rename, .unlink = kernel_unlink, .list = kernel_list,
-                .free_bytes = kernel_free_bytes,
+                .free_bytes = kernel_free_bytes, .stat = kernel_stat,
         };
         return &kernel;
 }

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/stat.h>
 #include <sys/types.h>
 #include <sys/uio.h>
 
@@ -22,6 +23,7 @@ typedef struct log_io {
         int (*fallocate)(void *arg, int fd, off_t size);
         int (*rename)(void *arg, int dir_fd, const char *from, const char *to);
         int (*unlink)(void *arg, int dir_fd, const char *name);
+        int (*stat)(void *arg, int dir_fd, const char *name, struct stat *ret_stat);
         /* Calls each with the name of every file of the folder, which may unlink it. */
         int (*list)(void *arg, int dir_fd, log_io_name_fn each, void *each_arg);
         int64_t (*free_bytes)(void *arg, int dir_fd); /* free for us on the folder's file system; -1: an error */

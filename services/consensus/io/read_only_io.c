@@ -59,6 +59,11 @@ static int no_deleting(void *arg, int dir_fd, const char *name) {
         return refuse();
 }
 
+static int stat_at(void *arg, int dir_fd, const char *name, struct stat *ret_stat) {
+        (void) arg;
+        return log_io_kernel()->stat(NULL, dir_fd, name, ret_stat);
+}
+
 static int list(void *arg, int dir_fd, log_io_name_fn each, void *each_arg) {
         (void) arg;
         return log_io_kernel()->list(NULL, dir_fd, each, each_arg);
@@ -80,7 +85,7 @@ const log_io *log_io_read_only(void) {
                 .rename = no_renaming,
                 .unlink = no_deleting,
                 .list = list,
-                .free_bytes = free_bytes,
+                .free_bytes = free_bytes, .stat = stat_at,
         };
         return &read_only;
 }

@@ -1,6 +1,5 @@
 #include "membership/founding.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -36,24 +35,23 @@ log_configuration founding_configuration_at(const founding *f, uint64_t index) {
         return by_log;
 }
 
-static void close_dirp(DIR **dir) {
-        if (*dir != NULL)
-                (void) closedir(*dir);
+typedef struct segment_search {
+        bool is_found;
+        uint64_t index;
+} segment_search;
+
+static void note_segment(void *arg, const char *name) {
+        segment_search *search = arg;
+        search->is_found = search->is_found || segment_name_parse(name, &search->index);
 }
 
 /* Finds the index of any segment. RQ_ENOENT: there is none. */
-static rq_err find_segment(int dir_fd, uint64_t *ret_index) {
-        RQ_CLEANUP(rq_closep) int fd = openat(dir_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (fd < 0)
+static rq_err find_segment(const log_io *io, int dir_fd, uint64_t *ret_index) {
+        segment_search search = {0};
+        if (io->list(io->arg, dir_fd, note_segment, &search) != 0)
                 return rq_err_from_errno(errno);
-        RQ_CLEANUP(close_dirp) DIR *dir = fdopendir(fd);
-        if (dir == NULL)
-                return RQ_ENOMEM;
-        (void) RQ_TAKE(fd, -1);
-        for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
-                if (segment_name_parse(entry->d_name, ret_index))
-                        return RQ_OK;
-        return RQ_ENOENT;
+        *ret_index = search.index;
+        return search.is_found ? RQ_OK : RQ_ENOENT;
 }
 
 static rq_err refuse(const char *dir_path, const char *file, const char *what) {
@@ -104,7 +102,7 @@ static rq_err begin_folder(const log_io *io, int dir_fd, const char *dir_path, c
         rq_err r = config->witness ? RQ_ENOENT : restored_found(io, dir_fd, config, &f->identity);
         if (r != RQ_ENOENT)
                 return r < 0 ? rq_log_error(r, "Cannot begin with what was restored to %s", dir_path) : RQ_OK;
-        r = find_segment(dir_fd, &index);
+        r = find_segment(io, dir_fd, &index);
         if (r == RQ_OK)
                 return refuse(dir_path, IDENTITY_NAME, "it is missing although there is a log");
         if (r != RQ_ENOENT)
@@ -238,6 +236,7 @@ static rq_err append_first_entry(const log_io *io, int dir_fd, const rq_uuid *da
                 .io = io, .dir_fd = dir_fd, .database_id = *database_id, .configurations = &log->configurations,
                 .segment_firsts = &first, .segment_count = log->catalog.segment_count,
                 .end_offset = log->end_offset, .end_crc = log->end_crc, .segment_bytes = FIRST_SEGMENT_BYTES,
+                .no_thread = true,
         };
         const log_write write = {
                 .first_index = 1, .last_index = 1, .last_term = FOUNDING_TERM,
@@ -247,8 +246,8 @@ static rq_err append_first_entry(const log_io *io, int dir_fd, const rq_uuid *da
         rq_err r = log_place_open(&options, &place);
         if (r < 0)
                 return r;
-        while ((r = log_place_add(&place, &write)) == RQ_EAGAIN)
-                ; /* the segment is being made */
+        while ((r = log_place_add(&place, &write)) == RQ_EAGAIN && (r = log_spare_make(place.spare)) >= 0)
+                ;
         return r < 0 ? r : log_place_sync(&place);
 }
 
@@ -424,7 +423,7 @@ founding_verdict founding_judge(const identity *self, bool virgin, rq_bytes reco
 static rq_err remove_log(const log_io *io, int dir_fd) {
         uint64_t index;
         rq_err r;
-        while ((r = find_segment(dir_fd, &index)) == RQ_OK) {
+        while ((r = find_segment(io, dir_fd, &index)) == RQ_OK) {
                 char name[SEGMENT_NAME_BYTES];
                 if (io->unlink(io->arg, dir_fd, segment_name(index, name)) != 0)
                         return rq_err_from_errno(errno);

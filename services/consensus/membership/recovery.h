@@ -9,22 +9,23 @@
 #ifndef RQ_CONSENSUS_RECOVERY_H
 #define RQ_CONSENSUS_RECOVERY_H
 
-#include "core/membership.h"
-#include "io/log_io.h"
+#include "membership/founding.h"
 
 enum { RECOVERY_TERMS = 1000000 }; /* a recovery by peers.json raises the term to a multiple of this */
 
-/* "rqd recover": prints what is kept and what may be lost, and recovers if told to. Returns the
- * exit code. */
-int recovery_main(int argc, char **argv);
+/* The two steps of both ways. The first reads the directory of a full node that was in a cluster. The second makes the
+ * encoded members its cluster. Errors are logged. */
+rq_err recovery_open(const log_io *io, int dir_fd, const char *dir_path, founding *ret_founding);
+rq_err recovery_store(const log_io *io, int dir_fd, const char *dir_path, const founding *f,
+                      const rq_uuid *cluster_id, rq_bytes members);
 
 /* Looks for ../raft/peers.json, seen from the folder, and does what it says. Then it renames the
  * file to peers.info.
  * Errors, logged: RQ_ECONFIG (the file says what can't be), those of founding_open(). */
 rq_err recovery_by_file(const log_io *io, int dir_fd, const char *dir_path);
 
-/* For --check-config: warns of unknown keys in the peers.json of this data directory, if it has one. */
-void recovery_check_file(const char *data_dir);
+/* For --check-config: names unknown keys of this data directory's peers.json, in *warning. NULL: there are none. */
+const char *recovery_check_file(const char *data_dir, rq_buf *warning);
 
 /* The members that a peers.json names. known gives the disks for their ids. self must be among
  * them.

@@ -1,11 +1,8 @@
-/* A node's folder made from a backup: "rq-consensus restore FOLDER" writes a log that begins behind a base copy of the
- * database, from records that come on standard input, and a file *restored*. The first start of a node there founds a
- * cluster of this node alone with that log: a new cluster id, so that no member of the one before can take part.
+/* A directory that was made from a backup (commands/restore.h) has a log and the file *restored*. Its first start
+ * bootstraps a cluster of this node alone with that log. The cluster ID is new, so no former member can take part.
  *
- * Standard input, numbers little-endian:
- *   16 bytes database id   u64 index, u64 term, u64 entry clock of the base
- *   records (proto/record.h), the first has index + 1
- *   u32 0   u64 last index */
+ *   0 u32 magic   4 u16 version   6 u16 0   8 16 bytes database id   24 u64 last index   32 u64 its term
+ *  40 u32 checksum of everything before */
 #ifndef RQ_CONSENSUS_RESTORED_H
 #define RQ_CONSENSUS_RESTORED_H
 
@@ -14,8 +11,7 @@
 
 #define RESTORED_NAME "restored"
 
-/* Returns the exit code. */
-int restored_main(int argc, char **argv);
+enum { RESTORED_MAGIC = 0x314f7172 /* "rqO1" */, RESTORED_VERSION = 1, RESTORED_BYTES = 44 };
 
 /* At the first start, in a folder without an identity. Each step may be repeated; the identity comes last.
  * Errors: RQ_ENOENT: the folder is none from a backup; RQ_ECORRUPT, RQ_ECONFIG, RQ_EIO and the like. */

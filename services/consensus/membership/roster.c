@@ -12,7 +12,7 @@ struct roster {
 
 uint32_t roster_lowest_level(const struct roster *r, const char **ret_oldest) {
         const membership *m = node_members(r->node);
-        uint32_t level = PEER_FEATURE_LEVEL;
+        uint32_t level = peer_build_level();
         *ret_oldest = r->node->identity.node_id;
         for (uint32_t i = 0; m != NULL && i < m->count; i++) {
                 const uint32_t said = old_copies_level_of(r->old_copies, &m->members[i].disk_uuid);
@@ -102,4 +102,4 @@ rq_err roster_init(struct roster *r, node_context *node, struct left_behind *lef
         return RQ_OK;
 }
 
-const part roster_part = { .size = sizeof(struct roster) };
+const part roster_part = { .size = sizeof(struct roster), .step = step };

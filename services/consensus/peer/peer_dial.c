@@ -1,13 +1,13 @@
 #include "peer/peer_dial.h"
 
+#include <errno.h>
 #include <stdlib.h>
-#include <sys/socket.h>
-#include <unistd.h>
+#include <string.h>
 
 #include "base/address.h"
 #include "base/cleanup.h"
 #include "base/rng.h"
-#include "peer/peer_link.h"
+#include "peer/peer_socket.h"
 
 typedef enum dial_state { RESTING, WAITING, RESOLVING, CONNECTING } dial_state;
 
@@ -22,8 +22,7 @@ struct peer_dial {
         peer_lookup *lookup;
         peer_addresses addresses;
         size_t next;               /* address to try */
-        int fd;
-        struct event *writable;
+        peer_connect *attempt;
         uint64_t back_off_us;
         rq_rng rng;
         const char *problem;       /* of the first address, or of one that didn't just refuse */
@@ -33,10 +32,7 @@ struct peer_dial {
 static void try_next(peer_dial *dial);
 
 static void end_attempt(peer_dial *dial) {
-        if (dial->writable != NULL)
-                event_free(dial->writable);
-        dial->writable = NULL;
-        rq_closep(&dial->fd);
+        dial->attempt = peer_connect_cancel(dial->attempt);
         rq_timer_cancel(&dial->timer);
 }
 
@@ -54,13 +50,6 @@ static void back_off(peer_dial *dial, bool slow) {
 static void failed(peer_dial *dial, const char *problem, bool refused) {
         back_off(dial, false);
         dial->handlers->on_failed(dial->owner, problem, refused);
-}
-
-static void connected(peer_dial *dial) {
-        int fd = RQ_TAKE(dial->fd, -1);
-        end_attempt(dial);
-        dial->state = RESTING;
-        dial->handlers->on_connected(dial->owner, fd);
 }
 
 static const char *problem_of(int errno_value) {
@@ -81,17 +70,16 @@ static void address_failed(peer_dial *dial, int errno_value) {
         try_next(dial);
 }
 
-static void on_writable(evutil_socket_t fd, short what, void *arg) {
+static void on_connect(void *arg, int fd) {
         peer_dial *dial = arg;
-        int error = 0;
-        socklen_t size = sizeof error;
-        (void) what;
-        if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0)
-                error = errno;
-        if (error == 0)
-                connected(dial);
-        else
-                address_failed(dial, error);
+        dial->attempt = NULL;
+        if (fd < 0) {
+                address_failed(dial, -fd);
+                return;
+        }
+        end_attempt(dial);
+        dial->state = RESTING;
+        dial->handlers->on_connected(dial->owner, fd);
 }
 
 static void try_next(peer_dial *dial) {
@@ -102,27 +90,12 @@ static void try_next(peer_dial *dial) {
         const struct sockaddr_storage *to = &dial->addresses.v[dial->next];
         const socklen_t size = dial->addresses.sizes[dial->next++];
         dial->state = CONNECTING;
-        dial->fd = socket(to->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        if (dial->fd < 0) {
-                address_failed(dial, errno);
-                return;
-        }
-        peer_socket_prepare(dial->fd, false);
-        int r = connect(dial->fd, (const struct sockaddr *) to, size);
-        if (r == 0) {
-                connected(dial);
-                return;
-        }
-        if (errno != EINPROGRESS) {
-                address_failed(dial, errno);
-                return;
-        }
-        dial->writable = event_new(rq_loop_base(dial->loop), dial->fd, EV_WRITE, on_writable, dial);
-        if (dial->writable == NULL || event_add(dial->writable, NULL) != 0) {
-                address_failed(dial, ENOMEM);
-                return;
-        }
-        rq_timer_set(&dial->timer, PEER_DIAL_WAIT_US);
+        const int error = peer_connect_begin(dial->loop, (const struct sockaddr *) to, size, on_connect, dial,
+                                             &dial->attempt);
+        if (error != 0)
+                address_failed(dial, error);
+        else
+                rq_timer_set(&dial->timer, PEER_DIAL_WAIT_US);
 }
 
 static void try_addresses(peer_dial *dial) {
@@ -195,7 +168,7 @@ rq_err peer_dial_new(rq_loop *loop, peer_resolver *resolver, const char *address
                 return RQ_ENOMEM;
         rq_random_bytes(&seed, sizeof seed);
         *dial = (peer_dial) {
-                .loop = loop, .resolver = resolver, .handlers = handlers, .owner = owner, .fd = -1,
+                .loop = loop, .resolver = resolver, .handlers = handlers, .owner = owner,
                 .back_off_us = PEER_DIAL_FIRST_US, .rng = rq_rng_seeded(seed),
         };
         memcpy(dial->host, host, sizeof host);

@@ -1,31 +1,18 @@
 #include "peer/peer_link.h"
 
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 
 #include "base/assert.h"
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
-
-#ifndef TCP_RTO_MIN_US
-#define TCP_RTO_MIN_US 45 /* since Linux 6.15 */
-#endif
+#include "peer/peer_socket.h"
 
 enum {
         READ_AHEAD_BYTES   = 256 * 1024,
         TLS_RECORD_FIRST   = 0x14, /* to 0x17: RFC 8446, 5.1 */
         TLS_RECORD_LAST    = 0x17,
         OUT_IDLE_BYTES_MAX = 256 * 1024, /* so much of the buffer is kept for the next turn */
-        UNACKNOWLEDGED_MS  = 3000,  /* then the connection is given up: after a partition a new one is faster than
-                                     * the old one's back-off */
-        RESEND_AFTER_US    = 50000, /* behind the round trip; above the 40 ms that a receiver delays its ACK */
-        KEEPALIVE_IDLE_S   = 3,
-        KEEPALIVE_COUNT    = 5,
 };
 
 struct peer_link {
@@ -46,43 +33,8 @@ struct peer_link {
         uint64_t skipped_count;
         const char *problem;    /* what is wrong with the input; NULL: see the transport */
         bool met_http;
-        char address[NI_MAXHOST + NI_MAXSERV + 4];
+        char address[PEER_SOCKET_ADDRESS_BYTES];
 };
-
-/* Sets the options of a connection's socket. With TCP_USER_TIMEOUT, which dialled connections have,
- * one lost probe would end an idle connection. So only accepted ones have keep-alive. */
-void peer_socket_prepare(int fd, bool accepted) {
-        const int on = 1, idle = KEEPALIVE_IDLE_S, interval = 1, count = KEEPALIVE_COUNT, resend_us = RESEND_AFTER_US;
-        const unsigned timeout_ms = UNACKNOWLEDGED_MS;
-        /* Each option only improves something: the connection works without it. */
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-        /* A heartbeat lost twice must not make the third wait twice as long: links that lose packets would cost
-         * elections. */
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on);
-        /* With the kernel's own 200 ms, three losses in a row outlast an election timeout. */
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_RTO_MIN_US, &resend_us, sizeof resend_us);
-        if (!accepted) {
-                (void) setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
-                return;
-        }
-        (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
-}
-
-static void name_address(peer_link *link, int fd) {
-        struct sockaddr_storage address;
-        socklen_t size = sizeof address;
-        char host[NI_MAXHOST], port[NI_MAXSERV];
-        if (getpeername(fd, (struct sockaddr *) &address, &size) == 0 &&
-            getnameinfo((struct sockaddr *) &address, size, host, sizeof host, port, sizeof port,
-                        NI_NUMERICHOST | NI_NUMERICSERV) == 0)
-                (void) snprintf(link->address, sizeof link->address, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s",
-                                host, port);
-        else
-                (void) snprintf(link->address, sizeof link->address, "unknown address");
-}
 
 static void destroy(peer_link *link) {
         link->transport = peer_transport_free(link->transport);
@@ -358,7 +310,7 @@ rq_err peer_link_new(rq_loop *loop, int take_fd, const peer_transport_options *t
         link->handlers = handlers;
         link->owner = owner;
         link->queue_bytes_max = queue_bytes_max;
-        name_address(link, fd);
+        peer_socket_address(fd, link->address);
         rq_err r = peer_transport_new(loop, RQ_TAKE(fd, -1), transport, &transport_handlers, link, queue_bytes_max / 2,
                                       &link->transport);
         if (r >= 0)
@@ -385,10 +337,4 @@ const char *peer_link_problem(const peer_link *link) {
 }
 uint64_t peer_link_skipped_count(const peer_link *link) { return link->skipped_count; }
 
-uint32_t peer_link_rtt_us(const peer_link *link) {
-        struct tcp_info info;
-        socklen_t size = sizeof info;
-        if (getsockopt(peer_transport_fd(link->transport), IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
-                return 0;
-        return info.tcpi_rtt;
-}
+uint32_t peer_link_rtt_us(const peer_link *link) { return peer_socket_rtt_us(peer_transport_fd(link->transport)); }

@@ -71,9 +71,4 @@ bool peer_link_met_http(const peer_link *link);           /* the other side is a
 const char *peer_link_problem(const peer_link *link);
 uint64_t peer_link_skipped_count(const peer_link *link);
 
-/* Sets the options of a socket between members: before it is connected, or when it was accepted.
- * They let both sides notice a dead machine. The side that sends notices it while something is on
- * its way. The side that has accepted only reads, and notices it by silence. */
-void peer_socket_prepare(int fd, bool accepted);
-
 #endif

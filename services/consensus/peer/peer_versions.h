@@ -4,6 +4,8 @@
 #ifndef RQ_CONSENSUS_PEER_VERSIONS_H
 #define RQ_CONSENSUS_PEER_VERSIONS_H
 
+#include <stdint.h>
+
 #include "feature_levels.h"
 
 enum {
@@ -11,6 +13,9 @@ enum {
         PEER_PROTOCOL_MINOR = 9, /* of this build; an older receiver can ignore what a minor adds */
         PEER_FEATURE_LEVEL  = RECORD_FEATURE_LEVEL, /* for additions that all members must know before they are used */
 };
+
+/* PEER_FEATURE_LEVEL, as the node announces it. A port: the simulator gives some nodes an older level. */
+uint32_t peer_build_level(void);
 
 /* The minor that introduced each feature. */
 enum {

@@ -1,7 +1,5 @@
 #include "peer/peers_state.h"
 
-#include <event2/listener.h>
-#include <netinet/in.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -41,7 +39,7 @@ peer_hello peers_hello_for(const peers *p, peer_class class) {
                 p->o.changes.log_range(p->o.changes.arg, &hello.log_base, &hello.log_last);
         hello.virgin = peers_is_formed(p) && p->o.callbacks.is_virgin(p->o.callbacks.arg);
         hello.protocol_minor = PEER_PROTOCOL_MINOR;
-        hello.feature_level = PEER_FEATURE_LEVEL;
+        hello.feature_level = peer_build_level();
         return hello;
 }
 
@@ -91,7 +89,7 @@ rq_err peers_new(const peers_options *options, peers **ret_peers) {
         rq_list_init(&p->members_in);
         p->id = membership_raft_id(&p->o.self.disk_uuid);
         p->limit_garbage = p->limit_tls = p->limit_foreign = p->limit_broken = p->limit_copy = p->limit_crowd =
-                p->limit_accept = (rq_log_limit) { .interval_ms = 10000, .burst = 1 };
+                (rq_log_limit) { .interval_ms = 10000, .burst = 1 };
         p->listen_addr = strdup(options->listen_addr);
         rq_err r = p->listen_addr == NULL ? RQ_ENOMEM : rq_task_init(&p->turn, p->o.loop, on_turn, p);
         if (r >= 0)
@@ -126,7 +124,6 @@ peers *peers_free(peers *p) {
                 p->former = remote_free(p, p->former);
         p->resolver = peer_resolver_free(p->resolver);
         rq_task_done(&p->turn);
-        rq_timer_done(&p->accept_again);
         rq_buf_done(&p->record);
         free(p->listen_addr);
         free(p);
@@ -135,15 +132,7 @@ peers *peers_free(peers *p) {
 
 rq_err peers_listen(peers *p) { return peers_in_listen(p); }
 
-uint16_t peers_port(const peers *p) {
-        struct sockaddr_storage address;
-        socklen_t size = sizeof address;
-        if (p->listener_count == 0 ||
-            getsockname(evconnlistener_get_fd(p->listeners[0]), (struct sockaddr *) &address, &size) != 0)
-                return 0;
-        return ntohs(address.ss_family == AF_INET6 ? ((struct sockaddr_in6 *) &address)->sin6_port
-                                                   : ((struct sockaddr_in *) &address)->sin_port);
-}
+uint16_t peers_port(const peers *p) { return p->listener != NULL ? peer_listener_port(p->listener) : 0; }
 
 static void close_everything(peers *p) {
         remote **all[] = { p->seeds, p->members, p->behind };

@@ -1,19 +1,10 @@
 /* Connections that others make. */
 #include "peer/peers_state.h"
 
-#include <errno.h>
-#include <event2/listener.h>
-#include <inttypes.h>
-#include <netdb.h>
 #include <stdlib.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
-#include "base/address.h"
 #include "base/cleanup.h"
 #include "log/log_fields.h"
-
-enum { BACKLOG = 128, ACCEPT_AGAIN_US = 100000 };
 
 static void set_remote(inbound *in, remote *r) {
         peers *p = in->p;
@@ -655,11 +646,9 @@ static bool make_room(peers *p, const inbound *newcomer) {
         return place != PEER_PLACES_NONE;
 }
 
-static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struct sockaddr *from, int size, void *arg) {
+static void on_accept(void *arg, int fd, const struct sockaddr *from) {
         static const peer_link_handlers handlers = { on_hello, on_frame, on_drained, on_end };
         peers *p = arg;
-        (void) listener;
-        (void) size;
         inbound *in = calloc(1, sizeof *in);
         if (in != NULL) {
                 in->p = p;
@@ -668,10 +657,9 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
         if (in == NULL || !make_room(p, in)) {
                 p->stats.refused_count++;
                 free(in);
-                (void) close(fd);
+                peer_socket_close(fd);
                 return;
         }
-        peer_socket_prepare(fd, true);
         const peer_hello self = peers_hello_for(p, PEER_CONTROL);
         const peer_transport_options transport = { .security = &p->security, .known = in->known };
         if (peer_link_new(p->o.loop, fd, &transport, &self, &handlers, in, PEERS_CONTROL_QUEUE_BYTES, &in->link) < 0) {
@@ -682,96 +670,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
         p->guest_count++;
 }
 
-static void on_accept_again(void *arg) {
-        peers *p = arg;
-        for (size_t i = 0; i < p->listener_count; i++)
-                (void) evconnlistener_enable(p->listeners[i]);
-}
-
-/* The connection stays in the kernel's queue, and the socket readable. To ask again at once would
- * cost all the time there is. */
-static void on_accept_error(struct evconnlistener *listener, void *arg) {
-        peers *p = arg;
-        const int error = errno;
-        uint32_t more;
-        (void) evconnlistener_disable(listener);
-        rq_timer_set(&p->accept_again, ACCEPT_AGAIN_US);
-        if (rq_log_allowed(&p->limit_accept, &more))
-                rq_log_warning("Cannot accept a connection of a node for now: %s (%" PRIu32 " more)",
-                               rq_err_text(rq_err_from_errno(error)), more);
-}
-
-/* Listens on an address. early: also if this machine hasn't got the address yet. RQ_EAGAIN: this
- * kind of address isn't there on this machine. */
-static rq_err listen_on(peers *p, const struct addrinfo *address, bool early) {
-        const int on = 1;
-        RQ_CLEANUP(rq_closep) int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        if (fd < 0)
-                return errno == EAFNOSUPPORT ? RQ_EAGAIN : rq_err_from_errno(errno);
-        (void) setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-        if (address->ai_family == AF_INET6)
-                (void) setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
-        if (early)
-                (void) setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof on); /* of both families */
-        if (bind(fd, address->ai_addr, address->ai_addrlen) != 0)
-                return errno == EADDRNOTAVAIL ? RQ_EAGAIN : rq_err_from_errno(errno);
-        struct evconnlistener *listener = evconnlistener_new(
-                rq_loop_base(p->o.loop), on_accept, p, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, BACKLOG, fd);
-        if (listener == NULL)
-                return errno == EADDRINUSE ? RQ_EADDRINUSE : RQ_ENOMEM;
-        (void) RQ_TAKE(fd, -1);
-        evconnlistener_set_error_cb(listener, on_accept_error);
-        p->listeners[p->listener_count++] = listener;
-        return RQ_OK;
-}
-
-static rq_err listen_on_all(peers *p, const struct addrinfo *list, bool early) {
-        rq_err r = RQ_OK;
-        for (const struct addrinfo *a = list; a != NULL && r >= 0 && p->listener_count < PEERS_LISTENERS_MAX;
-             a = a->ai_next) {
-                r = listen_on(p, a, early);
-                if (r == RQ_EAGAIN)
-                        r = RQ_OK;
-        }
-        return r;
-}
-
-rq_err peers_in_listen(peers *p) {
-        char host[RQ_HOST_BYTES_MAX], port[RQ_PORT_BYTES_MAX];
-        const struct addrinfo hints = { .ai_family = AF_UNSPEC,
-                                        .ai_socktype = SOCK_STREAM,
-                                        .ai_flags = AI_PASSIVE | AI_NUMERICSERV };
-        struct addrinfo *list = NULL;
-        if (rq_address_split(p->listen_addr, host, port) < 0)
-                return rq_log_error_event(RQ_ECONFIG, RQ_MSG_BAD_CONFIG, "The Raft address %s is not host:port",
-                                          p->listen_addr);
-        int error = getaddrinfo(host[0] != '\0' ? host : NULL, port, &hints, &list);
-        if (error == EAI_AGAIN) /* names may come later than we do when a machine boots: then another start helps */
-                return rq_log_error(RQ_EAGAIN, "Cannot resolve the Raft address %s (%s)", p->listen_addr,
-                                    gai_strerror(error));
-        if (error != 0)
-                return rq_log_error_event(RQ_ECONFIG, RQ_MSG_BAD_CONFIG, "Cannot resolve the Raft address %s (%s)",
-                                          p->listen_addr, gai_strerror(error));
-        rq_err r = p->accept_again.event != NULL ? RQ_OK
-                                                 : rq_timer_init(&p->accept_again, p->o.loop, on_accept_again, p);
-        if (r >= 0)
-                r = listen_on_all(p, list, false);
-        if (r >= 0 && p->listener_count == 0) {
-                /* DHCP, a VPN or a failover may bring the address later than this node starts. */
-                r = listen_on_all(p, list, true);
-                if (r >= 0 && p->listener_count > 0)
-                        rq_log_event(LOG_WARNING, RQ_MSG_CANNOT_LISTEN,
-                                     "The Raft address %s is not assigned to this machine yet, so other nodes cannot "
-                                     "reach this node. Check -raft-addr and -raft-adv-addr",
-                                     p->listen_addr);
-                else if (r >= 0)
-                        r = RQ_EAGAIN;
-        }
-        freeaddrinfo(list);
-        return r < 0 ? rq_log_error_event(r, RQ_MSG_CANNOT_LISTEN, "Cannot listen on the Raft address %s",
-                                          p->listen_addr)
-                     : RQ_OK;
-}
+rq_err peers_in_listen(peers *p) { return peer_listener_new(p->o.loop, p->listen_addr, on_accept, p, &p->listener); }
 
 static void end_all(rq_list *list, const remote *of) {
         for (rq_list *node = list->next, *next; node != list; node = next) {
@@ -789,9 +688,7 @@ static void end_all(rq_list *list, const remote *of) {
 void peers_in_forget(peers *p, remote *r) { end_all(&p->members_in, r); }
 
 void peers_in_end(peers *p) {
-        for (size_t i = 0; i < p->listener_count; i++)
-                evconnlistener_free(p->listeners[i]);
-        p->listener_count = 0;
+        p->listener = peer_listener_free(p->listener);
         end_all(&p->guests, NULL);
         end_all(&p->members_in, NULL);
 }

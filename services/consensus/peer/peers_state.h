@@ -7,11 +7,11 @@
 #include "peer/peer_dial.h"
 #include "peer/peer_link.h"
 #include "peer/peer_places.h"
+#include "peer/peer_socket.h"
 #include "peer/peers.h"
 
 enum {
         PEERS_PROBLEM_BYTES = 256,
-        PEERS_LISTENERS_MAX = PEER_ADDRESSES_MAX,
         PEERS_ADMITTED_MAX = 4,
         PEERS_BULK_QUEUE_BYTES = PEERS_BULK_WINDOW_BYTES + 2 * DRIVER_APPEND_BYTES_MAX,
 };
@@ -88,9 +88,7 @@ struct peers {
         raft_id id;                 /* ours */
         rq_buf record;              /* entry 1 */
         peer_resolver *resolver;
-        struct evconnlistener *listeners[PEERS_LISTENERS_MAX];
-        rq_timer accept_again;   /* to be set when the system had no room for a connection */
-        size_t listener_count;
+        peer_listener *listener;    /* NULL: it does not listen */
         remote *members[MEMBERSHIP_COUNT_MAX + PEERS_ADMITTED_MAX];
         size_t member_count;
         remote *seeds[PEERS_SEEDS_MAX];
@@ -104,7 +102,7 @@ struct peers {
         rq_task turn;
         bool hellos_changed;
         peers_stats stats;
-        rq_log_limit limit_garbage, limit_tls, limit_foreign, limit_broken, limit_copy, limit_crowd, limit_accept;
+        rq_log_limit limit_garbage, limit_tls, limit_foreign, limit_broken, limit_copy, limit_crowd;
 };
 
 /* Calls on_turn_end at the end of the turn, and with hellos also on_hello. */

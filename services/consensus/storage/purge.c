@@ -80,7 +80,7 @@ static purged load(const node_context *node) {
                                forgotten_us = strtoull(rest, &rest, 10);
                 return (purged) { wall_us, forgotten_us, strtoull(rest, NULL, 10) };
         }
-        const bool is_born = fstatat(node->o.dir_fd, IDENTITY_NAME, &st, 0) == 0;
+        const bool is_born = node->o.io->stat(node->o.io->arg, node->o.dir_fd, IDENTITY_NAME, &st) == 0;
         return (purged) { .wall_us = is_born ? (uint64_t) st.st_mtime * 1000000 : rq_clock_wall_us() };
 }
 

@@ -74,7 +74,8 @@ void fault_io_init(fault_io *f) {
                 .io = {
                         .open = fault_open, .pwritev = fault_pwritev, .pread = fault_pread, .fdatasync = fault_sync,
                         .fsync = fault_sync, .fallocate = fault_fallocate, .rename = fault_rename,
-                        .unlink = fault_unlink, .list = fault_list, .free_bytes = fault_free_bytes, .arg = f,
+                        .unlink = fault_unlink, .list = fault_list, .free_bytes = fault_free_bytes,
+                        .stat = log_io_kernel()->stat, .arg = f,
                 },
                 .failure = EIO,
         };

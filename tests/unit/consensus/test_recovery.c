@@ -1,4 +1,5 @@
 /* Folders of nodes that have joined, or were recovered: what the cluster file makes of them. */
+#include "commands/recover.h"
 #include "fault_io.h"
 #include "membership/founding.h"
 #include "io/base_file.h"

@@ -1,4 +1,4 @@
-#include "membership/rejoining.h"
+#include "commands/rejoining.h"
 
 #include <errno.h>
 #include <fcntl.h>

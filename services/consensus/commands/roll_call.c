@@ -1,4 +1,4 @@
-#include "membership/roll_call.h"
+#include "commands/roll_call.h"
 
 #include <errno.h>
 #include <netdb.h>

@@ -1,0 +1,184 @@
+/* loop/loop.h in virtual time. As with libevent, a posted task runs after all input that is ready: here, after all
+ * that arrives within a short delay. Tasks run in order, and those that they post follow without input in between. */
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "ports/ports.h"
+
+enum {
+        PENDING_MAX = 512,
+        TASKS_US    = 40,
+        LATE_US     = 600 * 1000, /* a busy process: much input arrives before its tasks run */
+};
+
+#define TIMER_US_MAX UINT64_C(100000000000)
+
+typedef struct armed_timer {
+        rq_timer *timer;
+        uint64_t due_us; /* by the node's clock */
+} armed_timer;
+
+struct rq_loop {
+        sim_node *n;
+        rq_task *tasks[PENDING_MAX];
+        armed_timer timers[PENDING_MAX];
+        size_t task_count, timer_count;
+        bool has_planned_tasks;
+        uint64_t timer_at_us; /* of the planned event, in virtual time; UINT64_MAX: none */
+};
+
+rq_loop *port_loop_new(sim_node *n) {
+        rq_loop *loop = calloc(1, sizeof *loop);
+        rq_assert(loop != NULL);
+        loop->n = n;
+        loop->timer_at_us = UINT64_MAX;
+        return loop;
+}
+
+rq_loop *port_loop_free(rq_loop *loop) {
+        rq_assert(loop->task_count == 0 && loop->timer_count == 0);
+        free(loop);
+        return NULL;
+}
+
+static bool has_ended(const sim_node *n) { return n->dying || n->exits || disk_is_dead(n->disk); }
+
+/* --- tasks ------------------------------------------------------------------ */
+
+rq_err rq_task_init(rq_task *task, rq_loop *loop, void (*run)(void *arg), void *arg) {
+        *task = (rq_task) { .loop = loop, .run = run, .arg = arg };
+        return RQ_OK;
+}
+
+void rq_task_post(rq_task *task) {
+        if (task->pending)
+                return;
+        rq_assert(task->loop->task_count < PENDING_MAX);
+        task->pending = true;
+        task->loop->tasks[task->loop->task_count++] = task;
+}
+
+static void unpost(rq_task *task) {
+        rq_loop *loop = task->loop;
+        size_t at = 0;
+        while (loop->tasks[at] != task)
+                at++;
+        for (loop->task_count--; at < loop->task_count; at++)
+                loop->tasks[at] = loop->tasks[at + 1];
+        task->pending = false;
+}
+
+void rq_task_done(rq_task *task) {
+        if (task->pending)
+                unpost(task);
+        *task = (rq_task) {0};
+}
+
+void port_loop_on_tasks(world *w, sim_node *n) {
+        rq_loop *loop = n->loop;
+        node_enter(w, n);
+        for (unsigned count = 0; loop->task_count > 0 && !has_ended(n) && !w->failed; count++) {
+                rq_task *task = loop->tasks[0];
+                if (count == 100 * PENDING_MAX)
+                        world_fail(w, "progress", "node %u: its tasks post each other without end", n->number);
+                unpost(task);
+                task->run(task->arg);
+        }
+        loop->has_planned_tasks = false;
+        node_leave(w, n);
+}
+
+/* --- wake-ups: the log writer's port signals from within the process --------- */
+
+rq_err rq_wake_init(rq_wake *wake, rq_loop *loop, void (*on_wake)(void *arg), void *arg) {
+        (void) loop;
+        *wake = (rq_wake) { .fd = -1, .on_wake = on_wake, .arg = arg };
+        return RQ_OK;
+}
+
+void rq_wake_done(rq_wake *wake) { *wake = (rq_wake) { .fd = -1 }; }
+void rq_wake_signal(rq_wake *wake) { wake->on_wake(wake->arg); }
+
+/* --- timers: `event` points to the loop -------------------------------------- */
+
+static rq_loop *loop_of(const rq_timer *timer) { return (rq_loop *) (void *) timer->event; }
+
+rq_err rq_timer_init(rq_timer *timer, rq_loop *loop, void (*fire)(void *arg), void *arg) {
+        *timer = (rq_timer) { .event = (void *) loop, .fire = fire, .arg = arg };
+        return RQ_OK;
+}
+
+void rq_timer_cancel(rq_timer *timer) {
+        rq_loop *loop = loop_of(timer);
+        for (size_t i = 0; i < loop->timer_count; i++)
+                if (loop->timers[i].timer == timer)
+                        loop->timers[i] = loop->timers[--loop->timer_count];
+}
+
+void rq_timer_done(rq_timer *timer) {
+        if (timer->event != NULL)
+                rq_timer_cancel(timer);
+        *timer = (rq_timer) {0};
+}
+
+void rq_timer_set(rq_timer *timer, uint64_t after_us) {
+        rq_loop *loop = loop_of(timer);
+        rq_timer_cancel(timer);
+        rq_assert(loop->timer_count < PENDING_MAX);
+        after_us = after_us < TIMER_US_MAX ? after_us : TIMER_US_MAX;
+        loop->timers[loop->timer_count++] = (armed_timer) { timer, node_now_us(world_running(), loop->n) + after_us };
+}
+
+static const armed_timer *earliest(const rq_loop *loop) {
+        const armed_timer *found = NULL;
+        for (size_t i = 0; i < loop->timer_count; i++)
+                if (found == NULL || loop->timers[i].due_us < found->due_us)
+                        found = &loop->timers[i];
+        return found;
+}
+
+void port_loop_on_timer(world *w, sim_node *n, uint64_t at_us) {
+        if (at_us != n->loop->timer_at_us)
+                return;
+        n->loop->timer_at_us = UINT64_MAX;
+        node_enter(w, n);
+        const armed_timer *first = earliest(n->loop);
+        if (first != NULL && first->due_us <= node_now_us(w, n)) {
+                rq_timer *timer = first->timer;
+                rq_timer_cancel(timer);
+                timer->fire(timer->arg);
+        }
+        node_leave(w, n);
+}
+
+/* --- planning --------------------------------------------------------------- */
+
+/* Appends that arrive between the decision to reset the log and the reset itself are worth some effort. */
+static uint64_t delay_of_tasks(world *w, const rq_loop *loop) {
+        for (size_t i = 0; i < loop->task_count && !w->healed; i++)
+                if (loop->tasks[i]->arg == node_parts(loop->n)->snapshot_receipt && world_chance(w, 250))
+                        return world_random(w, LATE_US);
+        return world_random(w, TASKS_US);
+}
+
+void port_loop_plan(world *w, sim_node *n) {
+        rq_loop *loop = n->loop;
+        event e = { .type = EVENT_TASKS, .node = (uint8_t) n->number, .tag = n->incarnation };
+        if (loop->task_count > 0 && !loop->has_planned_tasks) {
+                const uint64_t after_us = delay_of_tasks(w, loop);
+                if (after_us > TASKS_US)
+                        n->disturbed_us = w->now_us + after_us;
+                loop->has_planned_tasks = true;
+                world_plan(w, after_us, e);
+        }
+        const armed_timer *first = earliest(loop);
+        if (first == NULL)
+                return;
+        const uint64_t now_us = node_now_us(w, n), left_us = first->due_us > now_us ? first->due_us - now_us : 0;
+        const uint64_t after_us = left_us * 1000000 / (n->clock_ppm * w->tuning.pace) + 1;
+        if (w->now_us + after_us + 1 >= loop->timer_at_us)
+                return;
+        e.type = EVENT_TIMER;
+        e.number = loop->timer_at_us = w->now_us + after_us;
+        world_plan(w, after_us, e);
+}
