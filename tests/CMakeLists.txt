@@ -59,6 +59,9 @@ foreach(name rq_clock_mono_us ipc_connector_link ipc_link_send peers_is_up peers
              peers_snapshot_disconnect peers_send_snapshot_offer node_wake)
   target_link_options(consensus_test_snapshot_out PRIVATE -Wl,--wrap=${name})
 endforeach()
+foreach(name peers_is_up peers_send_snapshot_reply node_wake)
+  target_link_options(consensus_test_snapshot_in PRIVATE -Wl,--wrap=${name})
+endforeach()
 # Extensions for SQLite that test_extensions loads.
 add_library(rot13 MODULE unit/store/extension/rot13.c)
 add_library(broken MODULE unit/store/extension/rot13.c)

@@ -14,4 +14,16 @@ target_link_options(rq-sim PRIVATE ${taps} -Wl,--wrap=raft_restored -Wl,--wrap=r
 # The same seeds each time, also some with snapshots: what is new is looked for with --forever.
 add_test(NAME sim/all_modes COMMAND rq-sim --seeds 1-60 --mode all --steps 8000)
 add_test(NAME sim/determinism COMMAND rq-sim --seeds 30-34 --mode wild --steps 5000 --twice)
+# Regression tests: the seeds of the bugs that the simulator has found. Their mutants show that the seeds still get there.
+file(GLOB mutants CONFIGURE_DEPENDS mutants/*.patch)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${mutants})
+foreach(patch ${mutants})
+  file(READ ${patch} text)
+  if(text MATCHES "^Found by the simulator[^\n]*\nSeed: ([0-9]+)\n(Options: ([^\n]*))?")
+    set(seed ${CMAKE_MATCH_1})
+    separate_arguments(options UNIX_COMMAND "${CMAKE_MATCH_3}")
+    get_filename_component(name ${patch} NAME_WE)
+    add_test(NAME sim/${name} COMMAND rq-sim --seed ${seed} --mode all ${options})
+  endif()
+endforeach()
 set_tests_properties(sim/all_modes sim/determinism PROPERTIES TIMEOUT 900 COST 10)

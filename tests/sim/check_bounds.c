@@ -2,7 +2,19 @@
 #include "core/entries.h"
 #include "world.h"
 
-enum { IN_FLIGHT_MAX = 1024 };
+enum { IN_FLIGHT_MAX = 1024, REPEATS_MAX = 8 };
+
+void check_append_sent(world *w, sim_node *n, const raft_message *m) {
+        const bool repeats = m->append.count == 0 && m->to == n->empty_appends.to &&
+                             w->now_us == n->empty_appends.at_us;
+        n->empty_appends.count = repeats ? n->empty_appends.count + 1 : 0;
+        n->empty_appends.to = m->to;
+        n->empty_appends.at_us = w->now_us;
+        if (n->empty_appends.count < REPEATS_MAX)
+                return;
+        world_fail(w, "bounds", "node %u sends one append without entries after the other", n->number);
+        n->dying = true; /* or it might never stop */
+}
 
 void check_bounds(world *w, const sim_node *n) {
         const raft *r = driver_raft(n->driver);

@@ -84,6 +84,14 @@ void check_configuration_seen(world *w, raft_index index, uint64_t chain, rq_byt
         rq_assert(rq_buf_append(&w->checks.configurations, &new, sizeof new) >= 0);
 }
 
+void check_change_begun(world *w, const sim_node *n, raft_index previous) {
+        const raft *r = driver_raft(n->driver);
+        const raft_index commit = raft_commit_of(r);
+        if (previous > commit || raft_trail_term_at(raft_trail_of(r), commit) != raft_term_of(r))
+                world_fail(w, "members", "node %u changes the members before the last change, or an entry of its own "
+                           "term, is committed", n->number);
+}
+
 void check_configuration_committed(world *w, raft_index index, uint64_t chain) {
         const known_configuration *before = find(w, w->checks.configuration), *now = find(w, chain);
         rq_assert(now != NULL);

@@ -101,6 +101,7 @@ void check_database_offered(world *w, const sim_node *n, const store_state *imag
 
 /* check_life.c: members come and go by the rules. */
 const sim_node *checks_holder(const world *w, raft_id id); /* also a retired one. NULL: unknown */
+void check_change_begun(world *w, const sim_node *n, raft_index previous); /* the index of the configuration */
 void check_new_configuration(world *w, raft_index index, const raft_configuration *c);
 void check_feature_level(world *w, const sim_node *n, raft_index index);
 void check_received(world *w, const sim_node *n, const raft_message *m, rq_err result);
@@ -125,6 +126,7 @@ void check_horizon(world *w, uint64_t number, const sim_request *r, uint64_t dat
 void check_result(world *w, uint64_t number, const sim_request *r, bool counts);
 
 /* check_bounds.c: memory and windows. */
+void check_append_sent(world *w, sim_node *n, const raft_message *m);
 void check_bounds(world *w, const sim_node *n);
 
 /* check_progress.c: after everything is healed the cluster works again. True: it does. */

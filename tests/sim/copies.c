@@ -9,6 +9,7 @@
 
 enum {
         EVERY_US = 20000,
+        RESTART_US = 1200000, /* between the starts of a crash loop, by the nodes' clocks */
         /* Who is away for longer may have moved: then a copy can't be told from the node (decision
          * 0015). By the clock of production's functions. */
         AWAY_US = 9000000,
@@ -27,7 +28,8 @@ static void copy_one(world *w) {
                 if (w->copies.v[i].of == of)
                         return;
         folder_copy *copy = &w->copies.v[w->copies.count];
-        *copy = (folder_copy) { .of = of, .term = n->durable_term, .index = n->durable };
+        *copy = (folder_copy) { .of = of, .term = n->durable_term, .index = n->durable,
+                                .restart_us = world_chance(w, 400) ? 0 : UINT64_MAX };
         if (starts_file_load(disk_io(n->disk), DISK_DIRECTORY_FD, &copy->starts) < 0)
                 return; /* its node wasn't started yet */
         w->copies.count++;
@@ -62,12 +64,18 @@ static void call(world *w, folder_copy *copy, unsigned at) {
         for (size_t i = 0; i < PEER_START_EARLIER; i++)
                 hello.start.earlier[i] = (uint32_t) copy->starts.earlier[i];
         sim_node *n = w->nodes[at];
-        if (at == copy->of || !node_runs(n) || may_have_moved(w, copy, n))
+        /* HELLO lists only the last few starts: a node that has missed more cannot recognise the copy. */
+        const bool is_lost = copy->refused[at] && hello.start.number - copy->heard[at] > PEER_START_EARLIER;
+        if (at == copy->of || !node_runs(n) || is_lost || may_have_moved(w, copy, n))
                 return;
         node_enter(w, n);
         const peers_start verdict = old_copies_on_start(node_parts(n)->old_copies, &hello, &told);
         const bool survives = !n->dying && !disk_is_dead(n->disk);
         node_leave(w, n);
+        /* The starts of the node and of its copy are recorded at a limited rate, which they share. */
+        const bool is_crowded = (w->now_us - w->nodes[copy->of]->up_since_us) * w->tuning.pace < AWAY_US;
+        if (survives && (verdict == PEERS_START_OLD_COPY || !is_crowded))
+                copy->heard[at] = hello.start.number;
         switch (survives ? verdict : PEERS_START_LATER) {
         case PEERS_START_GOOD:
                 world_fail(w, "copies", "node %u lets in a copy of node %u, which takes its place", at, copy->of);
@@ -97,8 +105,14 @@ void copies_on_copy(world *w) {
                 copy_one(w);
         if (c->count > 0) {
                 folder_copy *copy = &c->v[world_random(w, c->count)];
-                if (world_chance(w, 50))
+                if (w->now_us >= copy->restart_us) {
+                        copy->restart_us = w->now_us + RESTART_US / w->tuning.pace;
                         begin_again(w, copy);
+                        for (unsigned at = 0; at < w->node_count; at++)
+                                call(w, copy, at);
+                } else if (copy->restart_us == UINT64_MAX && world_chance(w, 50)) {
+                        begin_again(w, copy);
+                }
                 call(w, copy, (unsigned) world_random(w, w->node_count));
         }
         plan_copy(w);

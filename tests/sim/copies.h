@@ -19,6 +19,8 @@ typedef struct folder_copy {
         raft_term term;
         raft_index index;
         bool refused[NET_NODES_MAX];        /* by whom */
+        uint64_t heard[NET_NODES_MAX]; /* the number of its last start that each node has heard of */
+        uint64_t restart_us;           /* if it is in a crash loop, its next start; otherwise UINT64_MAX */
 } folder_copy;
 
 typedef struct copies {

@@ -38,6 +38,7 @@ typedef struct sim_node {
         bool exits;                  /* it has asked to end */
         bool dying;                  /* it was killed in this callback, and has no more effects */
         uint32_t effects_left;       /* until it is killed; UINT32_MAX: it isn't */
+        struct { raft_id to; uint64_t at_us; unsigned count; } empty_appends; /* in a row, at one instant */
         uint32_t level;              /* the feature level of its build */
         uint64_t incarnation;        /* counts starts and ends */
         uint64_t paused_until_us, up_since_us, disturbed_us;

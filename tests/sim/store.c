@@ -118,8 +118,10 @@ static void fetch(world *w, sim_node *n) {
         world_trace(w, (trace_record) { .event = TRACE_FETCH, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
                                         .index = body.from_index, .term = body.applied_term });
         port_store_send(w, n, IPC_FETCH, ++s->link.fetch_sent, &body.base, (rq_bytes) {0});
-        if (s->stuck != 0)
-                port_store_send(w, n, IPC_STUCK, 0, &stuck.base, (rq_bytes) {0});
+        if (s->stuck == 0)
+                return;
+        s->link.from_store_us += world_random(w, 10 * LINK_US); /* consensus may respond to FETCH first */
+        port_store_send(w, n, IPC_STUCK, 0, &stuck.base, (rq_bytes) {0});
 }
 
 void store_linked(world *w, sim_node *n) {

@@ -1,6 +1,7 @@
 /* Shows the checkers and the trace what a node does. The linker puts each function here in front of production's
- * (--wrap), so production needs no hook. Only the tap of driver_forwarded() changes anything: it injects a fault. */
+ * (--wrap), so production needs no hook. Only those of driver_forwarded() and rebase_now() inject faults. */
 #include "base/assert.h"
+#include "snapshot/rebase.h"
 #include "witness/witness_log.h"
 #include "world.h"
 
@@ -133,6 +134,25 @@ TAP(driver_compacted, void, driver *d, raft_index last) {
         __real_driver_compacted(d, last);
 }
 
+TAP(driver_configure, rq_err, driver *d, const membership *target) {
+        raft_index previous = 0;
+        (void) driver_membership(d, &previous);
+        const rq_err r = __real_driver_configure(d, target);
+        if (r >= 0 && watched() != NULL)
+                check_change_begun(world_running(), watched(), previous);
+        return r;
+}
+
+/* The directory is opened next, which must be able to fail. */
+TAP(rebase_now, rq_err, const log_io *io, int dir_fd, const char *dir_path, const rq_uuid *disk_uuid,
+    base_file *base, uint64_t segment_bytes) {
+        world *w = world_running();
+        const rq_err r = __real_rebase_now(io, dir_fd, dir_path, disk_uuid, base, segment_bytes);
+        if (!w->healed && w->faults.weights[FAULT_SYNC_FAILS] > 0 && world_chance(w, 200))
+                disk_fail_next_sync(node_current()->disk);
+        return r;
+}
+
 /* --- what is sent ----------------------------------------------------------- */
 
 TAP(peers_send, rq_err, peers *p, const raft_message *message) {
@@ -144,6 +164,8 @@ TAP(peers_send, rq_err, peers *p, const raft_message *message) {
 
 TAP(peers_send_append, rq_err, peers *p, const raft_message *message, const rq_bytes *pieces, size_t count) {
         trace_message(message->to, message, false);
+        if (watched() != NULL)
+                check_append_sent(world_running(), watched(), message);
         return __real_peers_send_append(p, message, pieces, count);
 }
 

@@ -8,7 +8,7 @@
 enum {
         PENDING_MAX = 512,
         TASKS_US    = 40,
-        LATE_US     = 600 * 1000, /* a busy process: much input arrives before its tasks run */
+        LATE_US     = 600 * 1000, /* see is_held_back() */
 };
 
 #define TIMER_US_MAX UINT64_C(100000000000)
@@ -24,6 +24,7 @@ struct rq_loop {
         armed_timer timers[PENDING_MAX];
         size_t task_count, timer_count;
         bool has_planned_tasks;
+        rq_timer late;        /* queues the task that is held back, which is its argument */
         uint64_t timer_at_us; /* of the planned event, in virtual time; UINT64_MAX: none */
 };
 
@@ -50,12 +51,36 @@ rq_err rq_task_init(rq_task *task, rq_loop *loop, void (*run)(void *arg), void *
         return RQ_OK;
 }
 
+static void enqueue(void *arg) {
+        rq_task *task = arg;
+        rq_loop *loop = task->loop;
+        rq_assert(loop->task_count < PENDING_MAX);
+        loop->tasks[loop->task_count++] = task;
+        if (loop->late.arg == task)
+                loop->late = (rq_timer) {0};
+}
+
+/* The task that resets the log often waits much longer than in a real loop, so that appends arrive before it runs. */
+static bool is_held_back(world *w, const rq_task *task) {
+        const sim_node *n = task->loop->n;
+        return !w->healed && n->consensus != NULL && task->arg == node_parts(n)->snapshot_receipt &&
+               world_chance(w, 250);
+}
+
 void rq_task_post(rq_task *task) {
+        world *w = world_running();
+        rq_loop *loop = task->loop;
         if (task->pending)
                 return;
-        rq_assert(task->loop->task_count < PENDING_MAX);
         task->pending = true;
-        task->loop->tasks[task->loop->task_count++] = task;
+        if (!is_held_back(w, task)) {
+                enqueue(task);
+                return;
+        }
+        const uint64_t after_us = world_random(w, LATE_US);
+        loop->n->disturbed_us = w->now_us + after_us;
+        (void) rq_timer_init(&loop->late, loop, enqueue, task);
+        rq_timer_set(&loop->late, after_us * w->tuning.pace);
 }
 
 static void unpost(rq_task *task) {
@@ -69,7 +94,9 @@ static void unpost(rq_task *task) {
 }
 
 void rq_task_done(rq_task *task) {
-        if (task->pending)
+        if (task->pending && task->loop->late.arg == task)
+                rq_timer_done(&task->loop->late);
+        else if (task->pending)
                 unpost(task);
         *task = (rq_task) {0};
 }
@@ -153,23 +180,12 @@ void port_loop_on_timer(world *w, sim_node *n, uint64_t at_us) {
 
 /* --- planning --------------------------------------------------------------- */
 
-/* Appends that arrive between the decision to reset the log and the reset itself are worth some effort. */
-static uint64_t delay_of_tasks(world *w, const rq_loop *loop) {
-        for (size_t i = 0; i < loop->task_count && !w->healed; i++)
-                if (loop->tasks[i]->arg == node_parts(loop->n)->snapshot_receipt && world_chance(w, 250))
-                        return world_random(w, LATE_US);
-        return world_random(w, TASKS_US);
-}
-
 void port_loop_plan(world *w, sim_node *n) {
         rq_loop *loop = n->loop;
         event e = { .type = EVENT_TASKS, .node = (uint8_t) n->number, .tag = n->incarnation };
         if (loop->task_count > 0 && !loop->has_planned_tasks) {
-                const uint64_t after_us = delay_of_tasks(w, loop);
-                if (after_us > TASKS_US)
-                        n->disturbed_us = w->now_us + after_us;
                 loop->has_planned_tasks = true;
-                world_plan(w, after_us, e);
+                world_plan(w, world_random(w, TASKS_US), e);
         }
         const armed_timer *first = earliest(loop);
         if (first == NULL)
