@@ -36,6 +36,11 @@ def forget_earlier_ones(node):
     sync_folder(store)
 
 
+def is_unverified_copy(node):
+    """Such a database cannot outvote another, so a node that diverges meanwhile may need its operator."""
+    return os.path.exists(os.path.join(node.data_dir, "consensus", "origin"))
+
+
 def database_bytes(node):
     total = 0
     for path in glob.glob(os.path.join(glob.escape(node.data_dir), "store/**/db.sqlite"), recursive=True):

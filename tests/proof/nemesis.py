@@ -158,6 +158,8 @@ class Nemesis:
             left_out += ("all clocks",)
         if self.poisoned:       # If one of the two others diverged now, no majority could tell which to copy.
             left_out += ("differing write",)
+        if any(differing.is_unverified_copy(node) for node in self.cluster.nodes):
+            left_out += ("differing write",)
         kinds = {k: w for k, w in self.kinds.items() if k not in left_out}
         return self.rng.choices(list(kinds), list(kinds.values()))[0] if kinds else None
 
