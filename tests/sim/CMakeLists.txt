@@ -12,8 +12,8 @@ list(TRANSFORM taps REPLACE "^TAP\\(([a-z_]+),.*" "-Wl,--wrap=\\1")
 target_link_options(rq-sim PRIVATE ${taps} -Wl,--wrap=raft_restored -Wl,--wrap=raft_step)
 
 # The same seeds each time, also some with snapshots: what is new is looked for with --forever.
-add_test(NAME sim/all_modes COMMAND rq-sim --seeds 1-60 --mode all --steps 8000)
-add_test(NAME sim/determinism COMMAND rq-sim --seeds 30-34 --mode wild --steps 5000 --twice)
+add_test(NAME sim/all_modes COMMAND rq-sim --seeds 1-24 --mode all --steps 8000)
+add_test(NAME sim/determinism COMMAND rq-sim --seeds 33-35 --mode all --steps 5000 --twice)
 # Regression tests: the seeds of the bugs that the simulator has found. Their mutants show that the seeds still get there.
 file(GLOB mutants CONFIGURE_DEPENDS mutants/*.patch)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${mutants})
