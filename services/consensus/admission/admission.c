@@ -12,6 +12,7 @@ enum { MEMBER_TEXT_MAX = 200 };
 struct admission {
         node_context *node;
         struct disk_space *disk_space;
+        const struct late_node *late_node;
         const struct left_behind *left_behind;
         const struct roster *roster;
         const struct safety *safety;
@@ -19,19 +20,26 @@ struct admission {
         const struct storage *storage;
 };
 
+const char *admission_why_excluded(const struct admission *a) {
+        return late_node_is_ahead(a->late_node)
+                       ? "this node has writes that the recovered cluster lacks, and cannot follow its leader: save "
+                         "them by reads at level none, then run rqctl node rebuild"
+                       : left_behind_text(a->left_behind);
+}
+
+/* Raft may know a leader then, but the store would never get its entries. */
+static bool cannot_follow(const struct admission *a) {
+        return node_is_removed(a->node) || late_node_is_ahead(a->late_node);
+}
+
 static const char *why_no_leader(const struct admission *a) {
         if (node_is_restarting(a->node))
                 return storage_has_failed(a->storage) ? "the disk of the log has failed" : "this node starts anew";
-        switch (a->node->lifecycle.membership) {
-        case LIFECYCLE_UNFORMED:
-                return "this node is in no cluster yet";
-        case LIFECYCLE_LEFT_BEHIND:
-                return left_behind_text(a->left_behind);
-        case LIFECYCLE_REMOVED:
-                return "this node was removed from the cluster";
-        default:
-                return "there is no leader";
-        }
+        if (admission_why_excluded(a)[0] != '\0')
+                return admission_why_excluded(a);
+        return node_is_unformed(a->node)  ? "this node is in no cluster yet"
+               : node_is_removed(a->node) ? "this node was removed from the cluster"
+                                          : "there is no leader";
 }
 
 static bool refuse_without_leader(const struct admission *a, refusal *ret_refusal) {
@@ -125,7 +133,7 @@ bool admission_admits_write(struct admission *a, const admission_write *write, r
         const uint8_t kind = (uint8_t) write->kind;
         if (write->kind > UINT8_MAX || !driver_takes(kind) || kind == RECORD_DATABASE)
                 return refuse_unknown_kind(ret_refusal);
-        if (node_is_removed(a->node)) /* at once: it has no leader to wait for */
+        if (cannot_follow(a))
                 return refuse_without_leader(a, ret_refusal);
         return disk_space_admits_write(a->disk_space, kind, write->body, ret_refusal) &&
                all_support(a, kind, write->body, ret_refusal) && database_admits(a, write, ret_refusal) &&
@@ -138,7 +146,7 @@ bool admission_admits_read(struct admission *a, driver_read_level level, refusal
         if (level == DRIVER_READ_STRONG && (!disk_space_admits_barrier(a->disk_space, ret_refusal) ||
                                             !admits_entry(a, RECORD_BARRIER, (rq_bytes) {0}, ret_refusal)))
                 return false;
-        return !node_is_removed(a->node) || level == DRIVER_READ_LOCAL || refuse_without_leader(a, ret_refusal);
+        return !cannot_follow(a) || level == DRIVER_READ_LOCAL || refuse_without_leader(a, ret_refusal);
 }
 
 bool admission_admits_forwarded(struct admission *a, const driver_forward *forward, refusal *ret_refusal) {
@@ -150,10 +158,12 @@ bool admission_admits_forwarded(struct admission *a, const driver_forward *forwa
 }
 
 rq_err admission_init(struct admission *a, node_context *node, struct disk_space *disk_space,
-                      const struct left_behind *left_behind, const struct roster *roster, const struct safety *safety,
-                      const struct size_limits *size_limits, const struct storage *storage) {
+                      const struct late_node *late_node, const struct left_behind *left_behind,
+                      const struct roster *roster, const struct safety *safety, const struct size_limits *size_limits,
+                      const struct storage *storage) {
         a->node = node;
         a->disk_space = disk_space;
+        a->late_node = late_node;
         a->left_behind = left_behind;
         a->roster = roster;
         a->safety = safety;

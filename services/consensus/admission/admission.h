@@ -3,7 +3,7 @@
  *
  *                                         asked node   leader
  *   the kind of entry is known                x          x
- *   the node is a member                      x          x
+ *   the node is a member, and can follow      x          x
  *   it has space to return the result         x                 disk_space.h
  *   all members support the entry             x          x      features.h, membership/roster.h
  *   the database is within its size limit     x                 size_limits.h
@@ -19,6 +19,7 @@
 #include "admission/refusal.h"
 #include "admission/size_limits.h"
 #include "context/part.h"
+#include "membership/late_node.h"
 #include "membership/left_behind.h"
 #include "membership/roster.h"
 #include "storage/storage.h"
@@ -27,8 +28,9 @@
 struct admission;
 extern const part admission_part;
 rq_err admission_init(struct admission *a, node_context *node, struct disk_space *disk_space,
-                      const struct left_behind *left_behind, const struct roster *roster, const struct safety *safety,
-                      const struct size_limits *size_limits, const struct storage *storage);
+                      const struct late_node *late_node, const struct left_behind *left_behind,
+                      const struct roster *roster, const struct safety *safety, const struct size_limits *size_limits,
+                      const struct storage *storage);
 
 typedef struct admission_write {
         uint32_t kind;     /* as the client sent it: not wrapped in RECORD_DATABASE */
@@ -44,6 +46,9 @@ bool admission_admits_forwarded(struct admission *a, const driver_forward *forwa
 /* Whether the leader supports an admitted write. This node may have admitted it before it met that leader, and a
  * leader of release 0.5 admits everything once all members have level 6. */
 bool admission_may_forward(const node_context *node, const driver_forward *forward);
+
+/* Why a forced recovery keeps this node from following a leader, and what to do; "": none does. Borrowed. */
+const char *admission_why_excluded(const struct admission *a);
 
 /* Fills in the refusal for an error of driver_propose() or driver_read(). Returns false. */
 bool admission_refuse(const struct admission *a, rq_err err, refusal *ret_refusal);

@@ -39,6 +39,7 @@ static void raise_alarm(struct late_node *l, bool is_certain) {
         if (late_node_is_ahead(l))
                 return;
         l->ahead_index = trail_of(l->node)->last;
+        l->node->state_dirty = true;
         rq_log_event(LOG_ERR, RQ_MSG_NOT_VOTING,
                      "%s, up to index %" PRIu64
                      ". This node can't follow the leader. Save the rows that you need, then run rqctl node rebuild",

@@ -76,7 +76,7 @@
         PART(feed,             node, digests, storage, stuck)                                                          \
         PART(shipping,         node, storage)                                                                          \
         PART(requests,         node, admission, leader, stages)                                                        \
-        PART(node_state,       node, backups, clocks, feed, leader, left_behind, old_copies)                           \
+        PART(node_state,       node, admission, backups, clocks, feed, leader, old_copies)                             \
         PART(handover,         node)                                                                                   \
         PART(status,           node, apart, backups, clocks, comparison, divergence, enrollment, feed, late_node,      \
                                leader, left_behind, member_alarms, old_copies, probes, purge, requests, safety,        \
@@ -94,7 +94,7 @@
         PART(storage,          node)                                                                                   \
         PART(shutdown,         node, removals, storage)                                                                \
         /* These have no step. */                                                                                      \
-        PART(admission,        node, disk_space, left_behind, roster, safety, size_limits, storage)                    \
+        PART(admission,        node, disk_space, late_node, left_behind, roster, safety, size_limits, storage)         \
         PART(apart,            node, enrollment, left_behind)                                                          \
         PART(condition,        node, log_release, safety, shutdown, storage)                                           \
         PART(directory,        node, left_behind, log_release, old_copies, roster, snapshot_receipt, snapshot_sends,   \

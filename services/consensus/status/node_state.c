@@ -8,11 +8,11 @@
 
 struct node_state {
         node_context *node;
+        const struct admission *admission;
         const struct backups *backups;
         const struct clocks *clocks;
         const struct feed *feed;
         struct leader *leader;
-        const struct left_behind *left_behind;
         const struct old_copies *old_copies;
 
         rq_uuid weak_store; /* gateways, */
@@ -30,11 +30,11 @@ enum { LOG_CLOCK_SAMPLE_US = 1000 * 1000, LOG_CLOCK_ERROR_US = 100 * 1000 };
 static void describe_leader(node_context *node, Rq__NodeState *body) {
         raft_id leader = node_leader(node);
         peers_view view;
-        if (leader == node->raft_id && leader != 0) {
+        if (leader == node->raft_id) {
                 body->leader_id = node->identity.node_id;
                 body->leader_raft_addr = (char *) (uintptr_t) node->o.config.raft_addr;
                 body->leader_api_addr = (char *) (uintptr_t) node->o.config.api_addr;
-        } else if (leader != 0 && peers_view_of(node->peers, leader, &view)) {
+        } else if (peers_view_of(node->peers, leader, &view)) {
                 body->leader_id = (char *) (uintptr_t) view.node_id;
                 body->leader_raft_addr = (char *) (uintptr_t) view.raft_addr;
                 body->leader_api_addr = (char *) (uintptr_t) view.api_addr;
@@ -108,8 +108,11 @@ void node_state_send(struct node_state *s, ipc_link *link) {
         body.term = raft_term_of(r);
         const membership *members = node_members(s->node);
         body.members = members != NULL ? members->count : 0;
-        describe_leader(s->node, &body);
-        body.ready = raft_leader_of(r) != 0 && !store_stream_misfits(s->node) && !feed_has_failed(s->feed) &&
+        body.left_behind = (char *) (uintptr_t) admission_why_excluded(s->admission);
+        const bool has_leader = raft_leader_of(r) != 0 && body.left_behind[0] == '\0';
+        if (has_leader)
+                describe_leader(s->node, &body);
+        body.ready = has_leader && !store_stream_misfits(s->node) && !feed_has_failed(s->feed) &&
                      (role == RAFT_LEADER ? raft_commit_is_current(r) : raft_commit_is_known(r));
         body.catching_up = is_catching_up(s->node);
         body.commit_index = raft_commit_of(r);
@@ -124,7 +127,6 @@ void node_state_send(struct node_state *s, ipc_link *link) {
                 body.database_id = (ProtobufCBinaryData) { .data = s->node->identity.database_id.bytes,
                                                            .len = RQ_UUID_BYTES };
         body.makes_backups = backups_stands_in(s->backups);
-        body.left_behind = (char *) (uintptr_t) left_behind_text(s->left_behind);
         rq_uuid store = weak_store(s->node);
         if (!rq_uuid_is_zero(&store))
                 body.weak_store = (ProtobufCBinaryData) { .data = store.bytes, .len = sizeof store.bytes };
@@ -151,15 +153,15 @@ static void step(void *arg) {
         leader_look(s->leader);
 }
 
-rq_err node_state_init(struct node_state *s, node_context *node, const struct backups *backups,
-                       const struct clocks *clocks, const struct feed *feed, struct leader *leader,
-                       const struct left_behind *left_behind, const struct old_copies *old_copies) {
+rq_err node_state_init(struct node_state *s, node_context *node, const struct admission *admission,
+                       const struct backups *backups, const struct clocks *clocks, const struct feed *feed,
+                       struct leader *leader, const struct old_copies *old_copies) {
         s->node = node;
+        s->admission = admission;
         s->backups = backups;
         s->clocks = clocks;
         s->feed = feed;
         s->leader = leader;
-        s->left_behind = left_behind;
         s->old_copies = old_copies;
         return RQ_OK;
 }

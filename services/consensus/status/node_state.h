@@ -2,19 +2,19 @@
 #ifndef RQ_CONSENSUS_NODE_STATE_H
 #define RQ_CONSENSUS_NODE_STATE_H
 
+#include "admission/admission.h"
 #include "cluster/backups.h"
 #include "cluster/clocks.h"
 #include "cluster/leader.h"
 #include "context/part.h"
-#include "membership/left_behind.h"
 #include "membership/old_copies.h"
 #include "replication/feed.h"
 
 struct node_state;
 extern const part node_state_part;
-rq_err node_state_init(struct node_state *s, node_context *node, const struct backups *backups,
-                       const struct clocks *clocks, const struct feed *feed, struct leader *leader,
-                       const struct left_behind *left_behind, const struct old_copies *old_copies);
+rq_err node_state_init(struct node_state *s, node_context *node, const struct admission *admission,
+                       const struct backups *backups, const struct clocks *clocks, const struct feed *feed,
+                       struct leader *leader, const struct old_copies *old_copies);
 
 void node_state_send(struct node_state *s, ipc_link *link); /* NULL: to all */
 

@@ -209,9 +209,9 @@ static bool take_hint(exchange *ex, bool may_use_cache) {
         return ex->params.database_is_hint;
 }
 
-/* The leader may have failed a moment ago. */
+/* The leader may have failed a moment ago, or this node may be unable to apply its entries. */
 static void on_leader_asked(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
-        if (refusal != NULL && refusal->error == ERROR_NO_LEADER)
+        if (refusal != NULL && (refusal->error == ERROR_NO_LEADER || refusal->error == ERROR_DISK_FULL))
                 catalog_read(ex, ex->database_name.text, READ_NONE, on_read_locally);
         else
                 on_confirmed(ex, refusal, catalog);

@@ -680,6 +680,8 @@ def limit_on_the_log_of_a_follower(c):
     """Its store has room, but nothing to apply, since its log can't grow: it refuses at once what it couldn't answer. Others go on."""
     cluster = c.formed(with_disks=False)
     victim = next(n for n in cluster if n is not led(cluster))
+    if named_form.is_on:        # a database whose name that node has not looked up
+        c.need(ask(led(cluster), "PUT", "/databases/unused").status == 201, "another database")
     load = Load(cluster)
     time.sleep(1.0)
     begin = time.monotonic()
@@ -692,6 +694,9 @@ def limit_on_the_log_of_a_follower(c):
     slow = [r for r in load.reads if full <= r[0] < end and r[1] == victim.node_id and r[3] and not r[3].startswith("503")]
     c.check(not slow, "%d reads at that node are not refused at once, first: %s" % (len(slow), slow[:2]))
     c.check(any(r[3] for r in load.reads if full <= r[0] < end and r[1] == victim.node_id), "no read there asked for what isn't there")
+    if named_form.is_on:
+        answer = ask(victim, "POST", "/databases/unused/db/query?level=none", ["SELECT 1"])
+        c.check(answer.status == 200, "the first read of a database at level none: %d %s" % (answer.status, answer.body))
     try:
         query(victim, "SELECT 1", "strong", "timeout=5s")
         c.check(False, "a strong read is answered")
