@@ -199,13 +199,19 @@ static bool has_same_nodes(const membership *now, const membership *wanted) {
 }
 
 /* Whether this recovery was done before, as when a crash came before its file was renamed, so that it would change
- * nothing. If the members have changed since, the same file asks for a new recovery. */
+ * nothing. If the members have changed since, the same file asks for a new recovery. A node that has missed the change
+ * learns of that recovery from the others. */
 static bool is_done(const founding *f, const membership *members, rq_bytes encoded) {
         if (rq_uuid_is_zero(&f->cluster.previous_id) || f->cluster.members.size != encoded.size ||
             memcmp(f->cluster.members.data, encoded.data, encoded.size) != 0)
                 return false;
         const rq_uuid id = recovery_cluster_id(&f->cluster.previous_id, encoded);
         return rq_uuid_equal(&id, &f->cluster.cluster_id) && has_same_nodes(&f->membership, members);
+}
+
+static bool has_heard_of(const log_io *io, int dir_fd, const rq_uuid *cluster_id) {
+        succession known;
+        return succession_load(io, dir_fd, &known) >= 0 && rq_uuid_equal(&known.successor, cluster_id);
 }
 
 /* Skips the terms that the old cluster may have had without this node. Otherwise a node that comes late could have
@@ -233,12 +239,15 @@ static rq_err by_text(const log_io *io, int dir_fd, const char *dir_path, rq_byt
         r = membership_encode(&members, &encoded);
         if (r < 0)
                 return rq_log_error(r, "Cannot recover by raft/" PEERS_NAME ": names and addresses are too long");
-        if (is_done(&f, &members, rq_buf_bytes(&encoded)))
+        const rq_uuid id = recovery_cluster_id(&f.cluster_id, rq_buf_bytes(&encoded));
+        if (is_done(&f, &members, rq_buf_bytes(&encoded)) && !has_heard_of(io, dir_fd, &id)) {
+                rq_log_notice("Nothing to recover: this node was already recovered with the members of raft/"
+                              PEERS_NAME ", and knows of no change since");
                 return RQ_OK;
+        }
         r = skip_terms(&f); /* first: to do it twice does no harm */
         if (r < 0)
                 return rq_log_error(r, "Cannot write %s/" HARDSTATE_NAME, dir_path);
-        const rq_uuid id = recovery_cluster_id(&f.cluster_id, rq_buf_bytes(&encoded));
         r = recovery_store(io, dir_fd, dir_path, &f, &id, rq_buf_bytes(&encoded));
         if (r >= 0)
                 rq_log_warning("Node recovered successfully using raft/" PEERS_NAME

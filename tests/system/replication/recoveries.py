@@ -219,6 +219,43 @@ def peers_json(c):
     c.check(state_of(survivors[0])["cluster_id"] != states[0]["cluster_id"], "the second recovery kept the cluster ID")
 
 
+def put_peers_json(nodes, named):
+    for node in nodes:
+        os.makedirs(os.path.join(node.data_dir, "raft"), exist_ok=True)
+        with open(os.path.join(node.data_dir, "raft", "peers.json"), "w", encoding="utf-8") as f:
+            json.dump([{"id": n.node_id, "address": n.raft_address()} for n in named], f)
+
+
+def same_file_after_a_missed_change(c):
+    """One node has missed a change of members, and so takes the second recovery for the first. Its advice must help."""
+    nodes = c.grown(3)
+    lagging, others = nodes[2], nodes[:2]
+
+    def recover(which):
+        for node in which:
+            node.kill_tree()
+        put_peers_json(which, nodes)
+        for node in which:
+            node.start()
+    recover(nodes)
+    for node in nodes:
+        node.wait_ready(LONG)
+    write(nodes[0], "first")
+    c.same_everywhere(nodes, ["first"])
+    lagging.stop()
+    replica = c.joined("n4", *others, flags=("-raft-non-voter",))
+    write(replica, "second")
+    c.same_everywhere(others, ["first", "second"])
+    replica.kill_tree()
+    recover(nodes)
+    c.check(lagging.log_says("Nothing to recover", LONG), "it says that it has ignored the file")
+    wait_for("its advice", LONG, lambda: "the same peers.json" in state_of(lagging).get("left_behind", ""), 0.1)
+    recover([lagging])
+    lagging.wait_ready(LONG)
+    write(lagging, "third")
+    c.same_everywhere(nodes, ["first", "second", "third"])
+
+
 def with_unequal_logs(c, end):
     """Three stopped nodes with a peers.json, and the last index of the first, which alone has a write. end: how all end."""
     nodes = c.grown(3)
@@ -240,9 +277,7 @@ def with_unequal_logs(c, end):
     for node in early:      # as copies of their disks, made a little earlier
         shutil.rmtree(node.data_dir)
         os.rename(node.data_dir + ".copy", node.data_dir)
-    for node in nodes:
-        with open(os.path.join(node.data_dir, "raft", "peers.json"), "w") as f:
-            json.dump([{"id": n.node_id, "address": n.raft_address()} for n in nodes], f)
+    put_peers_json(nodes, nodes)
     return nodes, index
 
 
@@ -273,6 +308,9 @@ def keeps_its_writes(c, nodes, said):
     wait_for("rqctl status says why, and what to do", LONG, lambda: says_it_is_ahead(c, late), 0.2)
     c.check(late.log_says(said + " some of this node's writes"), "its journal")
     c.check(query(late, "SELECT count(*) FROM t WHERE v = 'only here'", "none") == [(1,)], "what it alone has can be read")
+    for method, path, *body in (("GET", "/readyz"), ("POST", "/db/execute", ["INSERT INTO t(v) VALUES('refused')"]), ("POST", "/db/query", ["SELECT 1"])):
+        answer = ask(late, method, path, *body)
+        c.check(answer.status == 503 and b"rqctl node rebuild" in answer.body, "%s: %d %s" % (path, answer.status, answer.body))
     late.stop()
     c.does(late, "--rebuild")
     late.start()
@@ -405,13 +443,7 @@ def half_of_a_peers_json(c):
     for node in nodes:
         node.kill_tree()
     named = nodes[:2]
-
-    def put(node):
-        folder = os.path.join(node.data_dir, "raft")
-        os.makedirs(folder, exist_ok=True)
-        with open(os.path.join(folder, "peers.json"), "w", encoding="utf-8") as f:
-            json.dump([{"id": n.node_id, "address": n.raft_address()} for n in named], f)
-    put(named[0])
+    put_peers_json(named[:1], named)
     for node in nodes:
         node.start()
 
@@ -420,7 +452,7 @@ def half_of_a_peers_json(c):
     c.check("the same peers.json" in advice(named[1]) and "--rejoin" not in advice(named[1]), "the one that is named: %s" % advice(named[1]))
     c.check("--rejoin" in advice(nodes[2]), "the one that isn't: %s" % advice(nodes[2]))
     named[1].stop()
-    put(named[1])
+    put_peers_json(named[1:], named)
     named[1].start()
     for node in named:
         node.wait_ready(LONG)
@@ -512,7 +544,7 @@ def with_tls(c):
             node.kill_tree()
 
 
-TESTS = [one_of_three, peers_json, longest_log_comes_last, longest_log_was_killed, longest_log_comes_after_compaction,
+TESTS = [one_of_three, peers_json, same_file_after_a_missed_change, longest_log_comes_last, longest_log_was_killed, longest_log_comes_after_compaction,
          longest_log_is_slow_to_stand, majority_comes_back, told_by_another, by_mistake, half_of_a_peers_json, rebuilt, twice, with_tls]
 
 
