@@ -130,7 +130,8 @@ static bool verify(node *n) {
                                                 "rq-proxy if the cluster was replaced", id);
         else if (verdict == LINEAGE_OTHER_EPOCH)
                 report(n, NODE_REJECTED, false, "it is in another epoch, %016" PRIx64 ": a forced recovery left it "
-                                                "out, or it is a restored copy", n->vote.identity.epoch);
+                                                "out, or it is a restored copy. To use that epoch, restart rq-proxy",
+                       n->vote.identity.epoch);
         else if (verdict == LINEAGE_NEW_EPOCH)
                 rq_log_warning("The cluster is in a new epoch, %016" PRIx64 ", after a forced recovery or a restore. "
                                "Writes that were acknowledged before may be missing", l->own.epoch);

@@ -45,29 +45,39 @@ bool lineage_elect(lineage *l, const lineage_vote *votes, size_t count) {
         return true;
 }
 
-static bool is_barred(const lineage *l, uint64_t epoch) {
+static barred_epoch *find_barred(lineage *l, uint64_t epoch) {
         for (unsigned i = 0; i < l->barred_count && i < LINEAGE_BARRED_MAX; i++)
-                if (l->barred[i] == epoch)
-                        return true;
-        return false;
+                if (l->barred[i].epoch == epoch)
+                        return &l->barred[i];
+        return NULL;
 }
 
-static void bar(lineage *l, uint64_t epoch) { l->barred[l->barred_count++ % LINEAGE_BARRED_MAX] = epoch; }
+static void bar(lineage *l, uint64_t epoch, bool was_own) {
+        barred_epoch *entry = find_barred(l, epoch);
+        if (entry == NULL)
+                *(entry = &l->barred[l->barred_count++ % LINEAGE_BARRED_MAX]) = (barred_epoch) { .epoch = epoch };
+        entry->was_own |= was_own;
+}
 
-lineage_verdict lineage_judge(lineage *l, const lineage_vote *vote, bool own_is_served) {
+lineage_verdict lineage_judge(lineage *l, lineage_vote *vote, bool own_is_served) {
         const uint64_t epoch = vote->identity.epoch;
         if (!rq_uuid_equal(&l->own.cluster, &vote->identity.cluster))
                 return LINEAGE_OTHER_CLUSTER;
-        if (epoch == l->own.epoch)
+        if (epoch == l->own.epoch) {
+                vote->served_epoch = epoch;
                 return LINEAGE_OWN;
-        if (!vote->is_ready || is_barred(l, epoch))
-                return LINEAGE_OTHER_EPOCH;
+        }
         if (own_is_served) {
-                bar(l, epoch);
+                vote->served_epoch = 0;
+                if (vote->is_ready)
+                        bar(l, epoch, false);
                 return LINEAGE_OTHER_EPOCH;
         }
-        bar(l, l->own.epoch);
-        l->own.epoch = epoch;
+        const barred_epoch *barred = find_barred(l, epoch);
+        if (!vote->is_ready || (barred != NULL && (barred->was_own || vote->served_epoch != l->own.epoch)))
+                return LINEAGE_OTHER_EPOCH;
+        bar(l, l->own.epoch, true);
+        l->own.epoch = vote->served_epoch = epoch;
         positions_clear(&l->positions);
         return LINEAGE_NEW_EPOCH;
 }

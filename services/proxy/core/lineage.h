@@ -14,18 +14,24 @@ typedef struct identity {
         uint64_t epoch;
 } identity;
 
+typedef struct barred_epoch {
+        uint64_t epoch;
+        bool was_own; /* the proxy has left it. Otherwise it has coexisted with the proxy's own */
+} barred_epoch;
+
 /* Zero-initialize. own.cluster may be set beforehand, to accept no other. */
 typedef struct lineage {
         bool is_known;
         identity own;
         positions positions;
-        uint64_t barred[LINEAGE_BARRED_MAX]; /* a ring of epochs that are never followed */
+        barred_epoch barred[LINEAGE_BARRED_MAX]; /* a ring */
         unsigned barred_count;
 } lineage;
 
 typedef struct lineage_vote {
         identity identity;
         bool is_ready;
+        uint64_t served_epoch; /* kept by lineage_judge(): the last one in which the node was the proxy's; 0: none */
 } lineage_vote;
 
 /* Adopts the identity that most of the listed nodes report. Ready nodes outvote all others. False: there is no vote,
@@ -40,8 +46,9 @@ typedef enum lineage_verdict {
 } lineage_verdict;
 
 /* own_is_served: another node of the current epoch is healthy. A ready node of another epoch is then a copy of the
- * cluster, such as a restored backup, and not its successor. */
-lineage_verdict lineage_judge(lineage *l, const lineage_vote *vote, bool own_is_served);
+ * cluster, such as a restored backup, and not its successor. That changes only if a node of the current epoch joins it
+ * while the current epoch has no healthy node, as after a forced recovery next to a running majority. */
+lineage_verdict lineage_judge(lineage *l, lineage_vote *vote, bool own_is_served);
 
 /* Raises a database's position to that of an X-Rq-Token, unless it is of another epoch. database: from
  * traffic_database_key(); 0: none. */

@@ -174,9 +174,9 @@ static void test_random_faults(void **state) {
 }
 
 static void test_lineage(void **state) {
-        const lineage_vote own = { { { { 1 } }, 10 }, true }, foreign = { { { { 2 } }, 20 }, true },
-                           unready = { foreign.identity, false }, copy = { { { { 1 } }, 11 }, true },
-                           recovered = { { { { 1 } }, 12 }, true };
+        lineage_vote own = { { { { 1 } }, 10 }, true, 0 }, foreign = { { { { 2 } }, 20 }, true, 0 },
+                     unready = { foreign.identity, false, 0 }, copy = { { { { 1 } }, 11 }, true, 0 },
+                     recovered = { { { { 1 } }, 12 }, true, 0 };
         char token[LINEAGE_TOKEN_BYTES];
         lineage l = {0}, chosen = { .own.cluster = own.identity.cluster };
         (void) state;
@@ -198,10 +198,33 @@ static void test_lineage(void **state) {
 
         assert_int_equal(lineage_judge(&l, &copy, true), LINEAGE_OTHER_EPOCH);
         assert_int_equal(lineage_judge(&l, &copy, false), LINEAGE_OTHER_EPOCH);
-        assert_int_equal(lineage_judge(&l, &(lineage_vote) { recovered.identity, false }, false), LINEAGE_OTHER_EPOCH);
+        assert_int_equal(lineage_judge(&l, &(lineage_vote) { recovered.identity, false, 0 }, false),
+                         LINEAGE_OTHER_EPOCH);
         assert_int_equal(lineage_judge(&l, &recovered, false), LINEAGE_NEW_EPOCH);
         assert_int_equal(positions_get(&l.positions, 1), 0);
         assert_int_equal(lineage_judge(&l, &own, false), LINEAGE_OTHER_EPOCH);
+}
+
+static lineage_verdict judge_in(lineage *l, lineage_vote *node, uint64_t epoch, bool own_is_served) {
+        node->identity.epoch = epoch;
+        return lineage_judge(l, node, own_is_served);
+}
+
+static void test_a_copy_is_followed_only_when_the_cluster_joins_it(void **state) {
+        const lineage_vote first = { { { { 1 } }, 10 }, true, 0 };
+        lineage_vote nodes[] = { first, first, first };
+        lineage l = {0};
+        (void) state;
+        assert_true(lineage_elect(&l, nodes, 3));
+        for (size_t i = 0; i < 3; i++)
+                assert_int_equal(judge_in(&l, &nodes[i], 10, true), LINEAGE_OWN);
+        for (size_t i = 0; i < 2; i++) { /* they leave a cluster that is still served, which then has an outage */
+                assert_int_equal(judge_in(&l, &nodes[i], 11, true), LINEAGE_OTHER_EPOCH);
+                assert_int_equal(judge_in(&l, &nodes[i], 11, false), LINEAGE_OTHER_EPOCH);
+        }
+        assert_int_equal(judge_in(&l, &nodes[2], 11, false), LINEAGE_NEW_EPOCH);
+        assert_int_equal(judge_in(&l, &nodes[0], 11, true), LINEAGE_OWN);
+        assert_int_equal(judge_in(&l, &nodes[0], 10, false), LINEAGE_OTHER_EPOCH); /* an old copy of its disk */
 }
 
 static void test_positions_never_fall(void **state) {
@@ -354,6 +377,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_choice), cmocka_unit_test(test_an_election_loses_no_follower),
                 cmocka_unit_test(test_verdicts), cmocka_unit_test(test_random_faults), cmocka_unit_test(test_lineage),
+ cmocka_unit_test(test_a_copy_is_followed_only_when_the_cluster_joins_it),
                 cmocka_unit_test(test_positions_never_fall),
                 cmocka_unit_test(test_a_database_forgets_only_its_own_routes),
                 cmocka_unit_test(test_a_name_counts_only_with_accepted_credentials),
