@@ -21,6 +21,11 @@ class NoResult(Exception):
         op.outcome, op.text, op.hung = outcome or self.outcome, self.text, self.hung
 
 
+def machine_of(server):
+    """Changes when a node is replaced by an empty one."""
+    return getattr(getattr(server, "node", server), "mark", None)
+
+
 class Connections:
     """Those of one client, one to each node.
 
@@ -36,11 +41,14 @@ class Connections:
         self.timeout = SERVER_TIMEOUT   # the parameter of each request
         self.lost = (404,)              # the statuses of a request whose transaction is gone
         self.clients = {}
+        self.began_on = {}              # node: the machine on which the last /db/tx began
 
     def text(self, node, method, target, body=None, headers=None, normal=()):
         """The body of an answer with status 200 or 201. normal: more statuses that are no surprise. Raises NoResult."""
         if node not in self.clients:
             self.clients[node] = node.client(CLIENT_TIMEOUT)
+        if target.startswith("/db/tx?"):
+            self.began_on[node] = machine_of(node)
         try:
             response = self.clients[node].request(method, target, body if body is None or isinstance(body, bytes) else json.dumps(body),
                                                   {**self.headers, **(headers or {})})
@@ -50,7 +58,8 @@ class Connections:
         if status in (200, 201):
             return text
         words = "%d %s" % (status, text[:400])
-        if status not in (500, 503, 504, *normal):
+        was_replaced = self.began_on.get(node, machine_of(node)) != machine_of(node)     # so the transaction is another node's
+        if status not in (500, 503, 504, *normal) and not (status == 421 and was_replaced):
             self.surprises[words] += 1
         outcome = FAILED if status == 503 else ACKED if status == 500 and text.startswith("committed at") else UNKNOWN
         raise NoResult(outcome if self.is_rq else UNKNOWN, words, status)

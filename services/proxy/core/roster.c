@@ -62,6 +62,13 @@ bool roster_is_lost(const roster *r, int slot) {
         return roster_is_superseded(r, slot) && (n->state != NODE_UNREADY || n->probed_us > n->superseded_us);
 }
 
+slot_set roster_all(const roster *r) {
+        slot_set set = 0;
+        for (unsigned slot = 0; slot < r->slot_count; slot++)
+                set |= (slot_set) (r->nodes[slot].id != NODE_ANY) << slot;
+        return set;
+}
+
 slot_set roster_usable(const roster *r) {
         slot_set set = 0;
         const bool any_healthy = roster_healthy_count(r) > 0;

@@ -62,6 +62,7 @@ bool roster_is_superseded(const roster *r, int slot);
  * for a moment, and they do not recover at the same instant. */
 bool roster_is_lost(const roster *r, int slot);
 
+slot_set roster_all(const roster *r);
 /* The nodes that may get requests. */
 slot_set roster_usable(const roster *r);
 unsigned roster_healthy_count(const roster *r);

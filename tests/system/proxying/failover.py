@@ -18,6 +18,7 @@ import rqproxy
 from cluster_nodes import PATIENT, Cluster, ask, document, execute, led, processes, query, signal_all, wait_for, wait_links
 from proxying.tap import Faults, Tap
 from replication.upgrade import RELEASED, build_released, upgrade
+from rqnode import free_port
 
 LONG = 60.0
 # For tests without a silent node: a busy machine must not look like one.
@@ -339,6 +340,60 @@ def without_a_majority(c):
     stops_cleanly(c, proxy)
 
 
+def recover(node, *flags):
+    node.stop()
+    subprocess.run([node.binary, "recover", *flags, node.data_dir], capture_output=True, timeout=LONG, check=True)
+    node.start()
+
+
+def a_recovery_next_to_a_majority(c):
+    """The new epoch first coexists with the old one, as a restored copy would. Then the old nodes join it."""
+    cluster, proxy = started(c)
+    execute(proxy, "INSERT INTO t(v) VALUES('before')")
+    chosen, *old = cluster
+    wait_for("it has the row", LONG, lambda: values(chosen) == ["before"])
+    at = chosen.command.index("-raft-addr") + 1     # at another address, the old nodes don't believe it
+    address, chosen.command[at] = chosen.command[at], "127.0.0.1:%d" % free_port()
+    recover(chosen, "--yes", "--force")
+    chosen.wait_ready(LONG)
+    c.need(proxy.log_says("it is in another epoch", LONG), "the proxy takes it for a copy")
+    execute(proxy, "INSERT INTO t(v) VALUES('old cluster')")
+    c.check(values(chosen) == ["before"], "the copy gets no request: %s" % values(chosen))
+    chosen.stop()
+    chosen.command[at] = address
+    chosen.start()
+    for node in old:
+        wait_for("it hears of the recovery", LONG, lambda node=node: b"--rejoin" in ask(node, "GET", "/readyz?timeout=200ms").body, 0.1)
+    for node in old:
+        recover(node, "--rejoin")
+    all_healthy(proxy, 3)
+    execute(proxy, "INSERT INTO t(v) VALUES('after')")
+    c.check(values(proxy) == values(chosen) == ["before", "after"], "rows: %s" % values(proxy))
+    stops_cleanly(c, proxy)
+
+
+def the_node_of_a_transaction_is_replaced(c):
+    """No client of the proxy is told to use another node."""
+    cluster, proxy = started(c)
+    other = rqproxy.started(c, cluster, *CALM)
+    all_healthy(other, 3)
+    owner, name = proxy.at_one_node(cluster, lambda: begin(proxy, "INSERT INTO t(v) VALUES('lost')"))
+    owner.kill_tree()
+    led([node for node in cluster if node is not owner])
+    response = post(other, name, "SELECT 1")
+    c.check(response.status == 503 and b"nothing was done" in response.body, "a proxy without the route: %d %s" % (response.status, response.body))
+    subprocess.run([owner.binary, "recover", "--rebuild", owner.data_dir], capture_output=True, timeout=LONG, check=True)
+    owner.start()
+    owner.wait_ready(LONG)
+    all_healthy(proxy, 3)
+    c.need(post(owner, name, "SELECT 1").status == 421, "it is another node now")
+    for target, *body in ((name, "SELECT 1"), (name + "/commit",)):
+        response = post(proxy, target, *body)
+        c.check(response.status == 409 and b"database is locked" in response.body, "%s: %d %s" % (target, response.status, response.body))
+    c.check(values(proxy) == [], "rows: %s" % values(proxy))
+    stops_cleanly(c, proxy)
+
+
 def members_are_replaced(c):
     cluster = c.started(3)
     proxy = rqproxy.started(c, [cluster[0]], *CALM)
@@ -472,7 +527,7 @@ def rolling_upgrade_from_0_3(c):
 TESTS = [a_write_cut_at_every_byte, a_commit_cut_at_every_byte, a_late_copy_writes_nothing, a_lost_transaction_never_commits,
          a_short_silence_costs_no_transaction,
          state_stays_with_its_node, nodes_die_and_fall_silent, a_busy_node_keeps_its_queries, nodes_are_cut_off, without_a_majority,
-         members_are_replaced, a_witness_gets_no_requests, changes_resume, rolling_upgrade_from_0_3]
+         a_recovery_next_to_a_majority, the_node_of_a_transaction_is_replaced, members_are_replaced, a_witness_gets_no_requests, changes_resume, rolling_upgrade_from_0_3]
 
 
 def main():
