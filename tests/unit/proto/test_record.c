@@ -73,11 +73,15 @@ static void test_unknown_flags_are_a_newer_version(void **state) {
 /* A kind that existed at level 1 stays readable for a build of level 1. A control record means something since level
  * 3. */
 static void test_kinds_have_the_level_that_brought_them(void **state) {
+        static const uint32_t levels[UINT8_MAX + 1] = {
+                [RECORD_NOOP] = 1, [RECORD_SQL] = 1, [RECORD_BARRIER] = 1, [RECORD_LOAD_CHUNK] = 1,
+                [RECORD_ABORT_GROUP] = 1, [RECORD_CONTROL] = 3, [RECORD_SESSION] = 1, [RECORD_DIGEST] = 1,
+                [RECORD_CONFIGURATION] = 1, [RECORD_CHANGES] = 1, [RECORD_SEALED] = 4, [RECORD_CATALOG] = 5,
+                [RECORD_DATABASE] = 5,
+        };
         (void) state;
-        for (int kind = RECORD_NOOP; kind <= RECORD_CHANGES; kind++)
-                assert_int_equal(record_kind_level((record_kind) kind), kind == RECORD_CONTROL ? 3 : 1);
-        assert_true(record_kind_level((record_kind) 0) == UINT32_MAX &&
-                    record_kind_level((record_kind) 255) == UINT32_MAX);
+        for (int kind = 0; kind <= UINT8_MAX; kind++)
+                assert_int_equal(record_kind_level((record_kind) kind), levels[kind] != 0 ? levels[kind] : UINT32_MAX);
 }
 
 /* The frozen encoding: written once by version 1, must decode for ever. */
