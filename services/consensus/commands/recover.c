@@ -108,17 +108,18 @@ static rq_err refuse_needless(const founding *f, const roll_answer *roll, const 
                 if (membership_raft_id(&f->membership.members[i].disk_uuid) == self && roll[i] != ROLL_ABSENT)
                         return RQ_OK; /* a copy of a folder whose node runs: a cluster of its own disturbs nobody */
         if (behind != NULL)
-                return rq_log_error(RQ_EEXIST,
-                                    "Cannot recover: another node was recovered already, and its cluster goes on at "
-                                    "%.200s. To bring this node in: rqd recover --rejoin. If this one is to count "
-                                    "instead: rqd recover --yes --force, and that cluster serves nobody any more",
-                                    behind->addresses);
-        return !roll_is_majority(&f->membership, self, roll)
-                       ? RQ_OK
-                       : rq_log_error(RQ_EEXIST,
-                                      "Cannot recover: with this node a majority of the voters is there. Start it, and "
-                                      "nothing is lost. If they can't go on together, stop the others first, or add "
-                                      "--force: what they acknowledge from now on is lost");
+                rq_log_write(LOG_ERR, NULL,
+                             "Cannot recover: another node was recovered already, and its cluster goes on at %.200s. "
+                             "To bring this node in: rqd recover --rejoin. If this one is to count instead: rqd "
+                             "recover --yes --force, and that cluster serves nobody any more", behind->addresses);
+        else if (roll_is_majority(&f->membership, self, roll))
+                rq_log_write(LOG_ERR, NULL,
+                             "Cannot recover: with this node a majority of the voters is there. Start it, and nothing "
+                             "is lost. If they can't go on together, stop the others first, or add --force: what they "
+                             "acknowledge from now on is lost");
+        else
+                return RQ_OK;
+        return RQ_EEXIST;
 }
 
 static rq_err recover_alone(int dir_fd, const char *dir_path, long long db_bytes, bool yes, bool force) {

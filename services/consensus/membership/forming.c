@@ -342,7 +342,7 @@ rq_err forming_found(forming *f, const peer_hello *from, bool virgin, rq_bytes r
         if (f->finished)
                 return RQ_OK;
         if (f->o.asks_users && !peers_is_vouched(f->o.peers, from))
-                return RQ_EBUSY; /* it connects again when its user has been looked at */
+                return RQ_ECANCELED; /* it connects again when its user has been looked at */
         switch (founding_judge(&f->o.self, true, record, virgin)) {
         case FOUNDING_ADOPT: break;
         case FOUNDING_SAME: return RQ_OK;

@@ -31,7 +31,8 @@ const char *catalog_users_explain(const access_copy *copy, copy_state state) {
                 return "a service of this node is not available, nothing was done: rq-store does not answer";
         case COPY_STALE:
                 return "this node has not confirmed its users with a leader within -access-staleness. Nothing was "
-                       "done: try another node, or a user of the -auth file";
+                       "done: try another node, or a user of the -auth file. If no node has a leader, the cluster "
+                       "has lost its majority: tell its operator";
         case COPY_DAMAGED:
                 return copy->damage;
         case COPY_OFF:
