@@ -8,6 +8,7 @@ import random
 import re
 import threading
 import time
+import traceback
 from collections import Counter, defaultdict
 
 import loader
@@ -391,7 +392,10 @@ class Worker:
             if len(self.lacking) == len(self.nodes):
                 self.place, self.lacking = int(oldest[1]), set()
             return
-        lines = [line for line in map(json.loads, text.splitlines()) if "error" not in line]
+        try:
+            lines = [line for line in map(json.loads, text.splitlines()) if "error" not in line]
+        except json.JSONDecodeError as e:
+            raise ValueError("%s sent a line of changes that is not JSON: %r" % (node.node_id, e.doc[:400])) from e
         op.told = [(line["index"], event["new_row_id"], event["after"]["k"], (event["after"]["client"], event["after"]["seq"]))
                    for line in lines for event in line["events"]]
         op.outcome, op.index = ACKED, max([self.place - 1, *(line["index"] for line in lines)])
@@ -432,8 +436,8 @@ class Load:
                 if op.outcome != ACKED:
                     time.sleep(0.02)
                 time.sleep(max(0, 2 * self.pause * worker.rng.random() - (time.monotonic() - begin)))
-        except Exception as e:  # noqa: BLE001  # a thread that ends in silence would be a test that can't fail
-            self.broken.append(repr(e))
+        except Exception:  # noqa: BLE001  # a thread that ends in silence would be a test that can't fail
+            self.broken.append("client %d: %s" % (worker.number, traceback.format_exc()))
 
     def stop(self):
         self.quit.set()
