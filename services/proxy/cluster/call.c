@@ -19,7 +19,6 @@ enum {
         LOOKUP_WAIT_US     = 2 * 1000 * 1000,  /* a status request is not kept waiting while no node responds */
         ATTEMPTS_MAX       = 60000,            /* X-Rq-Attempt has 16 bits */
 };
-#define LOST_NODE "the node that holds its state is lost"
 #define MALFORMED_DEADLINE UINT64_MAX /* a node refuses it */
 #define TIMEOUT_MAX_US (UINT64_C(23) * 3600 * 1000 * 1000) /* a node accepts deadlines up to 24 hours ahead */
 
@@ -42,31 +41,18 @@ static void note_problem(call *c, rq_bytes problem) {
         rq_log_debug("Attempt %u failed: %s", c->attempts, c->last_problem != NULL ? c->last_problem : "");
 }
 
-/* Whether the nodes that lack the request's transaction leave open where it is: its node was replaced under the same
- * address, or cannot be asked. */
-static bool has_lost_its_node(const call *c) {
-        return c->request.pinned && c->result.status == 421 &&
-               (c->retry.is_bound || (roster_all(&c->p->nodes->roster) & ~c->retry.refused) != 0);
-}
-
 static void conclude(call *c, rq_bytes problem) {
         attempt_result *result = &c->result;
         result->is_spent = c->request_body == BODY_SPENT;
-        const retry_verdict verdict = retry_judge(&c->retry, c->slot, result,
-                                                  result->status == 200 ? 0 : roster_usable(&c->p->nodes->roster));
-        if (verdict == RETRY_DELIVER && has_lost_its_node(c)) {
-                call_enter(c, CALL_NEEDS_NODE);
-                call_drop_response(c);
-                call_give_up(c, LOST_NODE);
-                return;
-        }
+        const retry_verdict verdict = retry_judge(&c->retry, c->slot, result, &c->p->nodes->roster);
         if (verdict == RETRY_DELIVER || (result->error == ERROR_DEADLINE_PASSED && c->client_deadline_us != 0)) {
                 call_response response = call_response_of(c);
                 response.spool = &c->body;
                 call_finish(c, &response);
                 return;
         }
-        note_problem(c, problem);
+        if (result->status != 421) /* its advice, to use another node, is not for a client of the proxy */
+                note_problem(c, problem);
         if (result->error != ERROR_OVERLOADED) { /* which may concern only this database */
                 c->was_interrupted = true;
                 node_suspect(node_of(c));
@@ -175,7 +161,8 @@ static void on_end(void *arg) {
         if (c->result.status >= 400 && !node_of(c)->has_all_codes)
                 c->result.error = released_error(c->result.status, c->result.error, body);
         c->result.end = ATTEMPT_RESPONDED;
-        conclude(c, body);
+        /* The body of a refusal with status 200 names no cause. */
+        conclude(c, c->result.status == 200 ? rq_bytes_text(error_code_name(c->result.error)) : body);
 }
 
 /* The first time, this shows that the connection is established. Until then the upload can go to another node. */
@@ -324,7 +311,7 @@ static void advance(call *c, uint64_t now_us) {
         }
         const int slot = try_send(c, now_us);
         if (slot == ROSTER_LOST && c->handlers != NULL)
-                call_give_up(c, LOST_NODE);
+                call_give_up(c, "the node that holds its state is lost");
         else if (slot == ROSTER_WAIT && (nodes_are_rejected(c->p->nodes) ||
                                          (c->request.mode == RETRY_LOOKUP && now_us - c->started_us > LOOKUP_WAIT_US)))
                 call_give_up(c, "no node is usable");
@@ -476,7 +463,8 @@ rq_err call_start(proxy *p, const call_request *request, const call_handlers *ha
         *c = (call) {
                 .p = p, .handlers = handlers, .arg = arg, .request = *request,
                 .body = { .budget = &p->buffers, .owner = request->owner },
-                .retry = { .mode = request->mode, .is_bound = request->pinned && request->node != NODE_ANY,
+                .retry = { .mode = request->mode, .is_pinned = request->pinned,
+                           .is_bound = request->pinned && request->node != NODE_ANY,
                            .searches = request->searches, .is_stream = request->flow == CALL_CHANGES,
                            .needs_slot = request->needs_slot, .only_reads = request->only_reads,
                            .is_ending = request->is_ending },

@@ -30,6 +30,7 @@ typedef struct call_request {
         bool needs_slot, only_reads, is_ending; /* see `retry` */
         bool is_queued;       /* goes to the node that got the last such request, which keeps them in order */
         bool ends_transaction_if_lost; /* the caller then rolls back, so the outcome is known */
+        bool is_first_commit; /* no earlier request has tried to commit its transaction */
         bool is_patient;      /* once sent, it has no time limit. With RETRY_ONCE it outlasts failed probes, too */
         enum {
                 CALL_BUFFERED,

@@ -75,7 +75,7 @@ void call_throttle(call *c, bool throttled) {
 
 /* The node has run the request. */
 static void refuse(call *c, error_code error, const char *why) {
-        (void) retry_judge(&c->retry, c->slot, &(attempt_result) { .end = ATTEMPT_LOST }, 0);
+        (void) retry_judge(&c->retry, c->slot, &(attempt_result) { .end = ATTEMPT_LOST }, &c->p->nodes->roster);
         c->last.error = error;
         c->p->counters.refused++;
         call_give_up(c, why);
@@ -154,8 +154,9 @@ static void take_partial(call *c, rq_bytes piece) {
 void call_body_take(call *c, rq_bytes piece) {
         if (call_is_partial(c)) {
                 take_partial(c, piece);
-        } else if (c->handlers == NULL || c->handlers->on_piece == NULL || piece.size == c->content_length) {
-                take_whole(c, piece); /* a small response is never partial, so that its handler can read it */
+        } else if (c->handlers == NULL || c->handlers->on_piece == NULL || piece.size == c->content_length ||
+                   c->request.flow == CALL_CHANGES) {
+                take_whole(c, piece); /* a small response or a stream's refusal, which must be read as a whole */
         } else if (spool_append(&c->body, piece) < 0) {
                 if (spool_force(&c->overflow, piece) < 0)
                         refuse_overloaded(c);

@@ -13,6 +13,8 @@ static bool is_wrong_node(const retry *r, const attempt_result *a) {
 
 /* Whether this attempt had no effect, and a later one may succeed. */
 static bool is_transient(const retry *r, const attempt_result *a) {
+        if (r->is_stream && a->status == 200) /* a 503 in the form that makes a browser reconnect */
+                return true;
         if (a->error == ERROR_WRONG_EPOCH)
                 return a->status == 409 && a->has_own_epoch;
         if (!is_repeatable(r))
@@ -41,7 +43,12 @@ static bool says_nothing_of_others(const attempt_result *a) {
                a->status > 500 || a->error == ERROR_WRONG_EPOCH || a->error == ERROR_CANCELED;
 }
 
-static retry_verdict judge_response(retry *r, int slot, const attempt_result *a, slot_set usable) {
+/* Whether the node that holds the request's state was replaced under the same address, or cannot be asked. */
+static bool has_lost_its_node(const retry *r, const attempt_result *a, const roster *nodes) {
+        return r->is_pinned && a->status == 421 && (r->is_bound || (roster_all(nodes) & ~r->refused) != 0);
+}
+
+static retry_verdict judge_response(retry *r, int slot, const attempt_result *a, const roster *nodes) {
         if (a->error == ERROR_DEADLINE_PASSED) {
                 r->is_uncertain |= !r->only_reads;
                 return RETRY_GIVE_UP;
@@ -51,8 +58,10 @@ static retry_verdict judge_response(retry *r, int slot, const attempt_result *a,
         if (is_wrong_node(r, a)) {
                 r->refused |= UINT64_C(1) << slot;
                 /* While the outcome is unknown, the node that knows it may come back. */
-                if (!r->is_bound && ((usable & ~r->refused) != 0 || r->is_uncertain))
+                if (!r->is_bound && ((roster_usable(nodes) & ~r->refused) != 0 || r->is_uncertain))
                         return RETRY_AGAIN;
+                if (has_lost_its_node(r, a, nodes))
+                        return RETRY_GIVE_UP;
         } else if (is_transient(r, a)) {
                 return RETRY_AGAIN;
         } else if (is_repeatable(r) && is_inconclusive(a)) {
@@ -62,10 +71,10 @@ static retry_verdict judge_response(retry *r, int slot, const attempt_result *a,
         return r->is_uncertain && says_nothing_of_others(a) ? RETRY_GIVE_UP : RETRY_DELIVER;
 }
 
-retry_verdict retry_judge(retry *r, int slot, const attempt_result *result, slot_set usable) {
+retry_verdict retry_judge(retry *r, int slot, const attempt_result *result, const roster *nodes) {
         r->tried |= UINT64_C(1) << slot;
         if (result->end == ATTEMPT_RESPONDED)
-                return judge_response(r, slot, result, usable);
+                return judge_response(r, slot, result, nodes);
         if (result->end == ATTEMPT_NOT_SENT)
                 return RETRY_AGAIN;
         r->is_uncertain |= has_effect(r);

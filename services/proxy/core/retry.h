@@ -22,9 +22,10 @@ enum {
 /* Set the members before is_uncertain; the others start at zero. */
 typedef struct retry {
         retry_mode mode;
-        bool is_bound;     /* only one node may get the request, and it is known */
+        bool is_pinned;    /* only one node can serve the request */
+        bool is_bound;     /* and that node is known */
         bool searches;     /* the request refers to state on a node that is not known: 404 is not final */
-        bool is_stream;    /* of changes: 410 is not final, and a 200 with an error code is a refusal */
+        bool is_stream;    /* of changes: 410 is not final, and a complete 200 response is a refusal */
         bool needs_slot;   /* takes one of a node's few, long-lived slots: waiting out OVERLOADED is futile */
         bool is_ending;    /* ends a transaction or a session: OVERLOADED is waited out, whatever the mode */
         bool only_reads;   /* has no effect, whatever the mode */
@@ -55,8 +56,7 @@ typedef enum retry_verdict {
         RETRY_GIVE_UP,
 } retry_verdict;
 
-/* usable: roster_usable(). */
-retry_verdict retry_judge(retry *r, int slot, const attempt_result *result, slot_set usable);
+retry_verdict retry_judge(retry *r, int slot, const attempt_result *result, const roster *nodes);
 
 /* All nodes have been tried: returns how long to wait before they are tried again. */
 uint32_t retry_pause(retry *r);

@@ -50,6 +50,7 @@ bool sessions_route(proxy *p, const traffic *t, call_request *request) {
         if (mark == AFFINITY_LOST)
                 return false;
         if (t->kind == TRAFFIC_TX_COMMIT) {
+                request->is_first_commit = request->node != NODE_ANY && mark == AFFINITY_OPEN;
                 (void) affinity_put(&p->owners, request->owner, t->state_key, request->node, AFFINITY_COMMITTING);
         } else if (t->state == STATE_TRANSACTION) {
                 request->pinned = true;
@@ -145,6 +146,12 @@ static void roll_back(proxy *p, const traffic *t, const call_request *failed) {
         (void) call_start(p, &request, NULL, NULL, &c);
 }
 
+static void lose_transaction(proxy *p, const traffic *t, const call_request *request) {
+        (void) affinity_put(&p->owners, request->owner, t->state_key, request->node, AFFINITY_LOST);
+        count_lost(p, t->target, request->fields);
+        roll_back(p, t, request);
+}
+
 bool sessions_learn(proxy *p, const http_conn *conn, const traffic *t, const call_request *request,
                     const call_response *response) {
         const holder by = { .all = &p->holdings, .owner = response->owner, .target = t->target,
@@ -159,6 +166,11 @@ bool sessions_learn(proxy *p, const http_conn *conn, const traffic *t, const cal
                 sessions_count_lost(p, response->owner, t->target, request->fields, t->state_key);
         if (t->state != STATE_TRANSACTION)
                 return false;
+        /* Other nodes settle no commit for a user who may not write. */
+        if (request->is_first_commit && response->status == 421) {
+                lose_transaction(p, t, request);
+                return true;
+        }
         if (t->kind == TRAFFIC_TX_COMMIT) {
                 /* Another node has settled it. */
                 const bool has_moved = response->node != request->node || response->was_interrupted;
@@ -173,9 +185,7 @@ bool sessions_learn(proxy *p, const http_conn *conn, const traffic *t, const cal
         if (response->failure == ERROR_NONE || response->failure == ERROR_OVERLOADED ||
             affinity_get(&p->owners, t->state_key, &mark) == NODE_ANY || mark != AFFINITY_OPEN)
                 return false;
-        (void) affinity_put(&p->owners, request->owner, t->state_key, request->node, AFFINITY_LOST);
-        count_lost(p, t->target, request->fields);
-        roll_back(p, t, request);
+        lose_transaction(p, t, request);
         return true;
 }
 

@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import cluster_net
 import rqproxy
+from access import harness
 from cluster_nodes import PATIENT, Cluster, ask, document, execute, led, processes, query, signal_all, wait_for, wait_links
 from proxying.tap import Faults, Tap
 from replication.upgrade import RELEASED, build_released, upgrade
@@ -394,6 +395,23 @@ def the_node_of_a_transaction_is_replaced(c):
     stops_cleanly(c, proxy)
 
 
+def the_node_of_a_read_only_user_is_lost(c):
+    """No other node settles such a user's commit."""
+    admin = harness.started(c, 3)
+    admin.json("PUT", "/databases/shop")
+    proxy = rqproxy.started(c, admin.nodes, *CALM)
+    all_healthy(proxy, 3)
+    reader = admin.member("reader", harness.grant("select", "shop")).within("shop").on(proxy)
+    owner, name = proxy.at_one_node(admin.nodes, lambda: reader.json("POST", "/db/tx", ["SELECT 1"])["transaction"])
+    owner.kill_tree()
+    led([node for node in admin.nodes if node is not owner])
+    wait_for("it is down", LONG, lambda: proxy.states()[owner.node_id] == "down")
+    for _ in range(2):
+        response = reader.request("POST", "/db/tx/%s/commit" % name, timeout=LONG + 10)
+        c.check(response.status == 409 and b"database is locked" in response.body, "the commit: %d %s" % (response.status, response.body))
+    stops_cleanly(c, proxy)
+
+
 def members_are_replaced(c):
     cluster = c.started(3)
     proxy = rqproxy.started(c, [cluster[0]], *CALM)
@@ -527,7 +545,8 @@ def rolling_upgrade_from_0_3(c):
 TESTS = [a_write_cut_at_every_byte, a_commit_cut_at_every_byte, a_late_copy_writes_nothing, a_lost_transaction_never_commits,
          a_short_silence_costs_no_transaction,
          state_stays_with_its_node, nodes_die_and_fall_silent, a_busy_node_keeps_its_queries, nodes_are_cut_off, without_a_majority,
-         a_recovery_next_to_a_majority, the_node_of_a_transaction_is_replaced, members_are_replaced, a_witness_gets_no_requests, changes_resume, rolling_upgrade_from_0_3]
+         a_recovery_next_to_a_majority, the_node_of_a_transaction_is_replaced, the_node_of_a_read_only_user_is_lost,
+         members_are_replaced, a_witness_gets_no_requests, changes_resume, rolling_upgrade_from_0_3]
 
 
 def main():

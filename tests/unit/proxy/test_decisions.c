@@ -91,19 +91,35 @@ static void test_verdicts(void **state) {
                 { RETRY_KEYED, 408, ERROR_OUTCOME_UNKNOWN, RETRY_DELIVER, RETRY_GIVE_UP },
                 { RETRY_LOOKUP, 503, ERROR_NO_LEADER, RETRY_DELIVER, RETRY_DELIVER },
         };
+        roster nodes;
         (void) state;
+        start_healthy(&nodes);
         for (size_t i = 0; i < COUNT(cases); i++) {
                 const attempt_result result = { .end = ATTEMPT_RESPONDED, .status = cases[i].status,
                                                 .error = cases[i].error };
                 retry fresh = { .mode = cases[i].mode }, later = fresh;
-                assert_int_equal(retry_judge(&later, 1, &(attempt_result) { .end = ATTEMPT_LOST }, ALL), RETRY_AGAIN);
-                if (retry_judge(&fresh, 0, &result, ALL) != cases[i].first ||
-                    retry_judge(&later, 0, &result, ALL) != cases[i].after_loss)
+                assert_int_equal(retry_judge(&later, 1, &(attempt_result) { .end = ATTEMPT_LOST }, &nodes),
+                                 RETRY_AGAIN);
+                if (retry_judge(&fresh, 0, &result, &nodes) != cases[i].first ||
+                    retry_judge(&later, 0, &result, &nodes) != cases[i].after_loss)
                         fail_msg("case %zu: %u %s", i, cases[i].status, error_code_name(cases[i].error));
         }
         assert_int_equal(released_error(500, ERROR_NONE, rq_bytes_text("committed at index 7")), ERROR_RESULT_LOST);
         assert_int_equal(released_error(503, ERROR_UNAVAILABLE, rq_bytes_text("or rq-store broke twice")),
                          ERROR_SERVICE_CRASHED);
+}
+
+/* Its client would take the status 200 for an empty stream. */
+static void test_the_refusal_of_a_stream_is_never_delivered(void **state) {
+        roster nodes;
+        (void) state;
+        start_healthy(&nodes);
+        for (error_code error = ERROR_NONE; error < ERROR_CODE_COUNT; error++) {
+                const attempt_result refusal = { .end = ATTEMPT_RESPONDED, .status = 200, .error = error };
+                retry r = { .mode = RETRY_READ, .is_stream = true };
+                for (int slot = 0; slot < NODES; slot++)
+                        assert_int_not_equal(retry_judge(&r, slot, &refusal, &nodes), RETRY_DELIVER);
+        }
 }
 
 /* The possible ends of an attempt. effect: 0: it never has one, 1: it may, 2: it always has. */
@@ -129,7 +145,7 @@ static void run_request(rq_rng *rng, roster *nodes, uint64_t *now_us) {
         static const retry_mode modes[] = { RETRY_ONCE, RETRY_KEYED, RETRY_IDEMPOTENT };
         const node_id preferred = (node_id) rq_rng_below(rng, NODES + 1);
         const bool pinned = preferred != NODE_ANY && rq_rng_below(rng, 2) == 0;
-        retry r = { .mode = modes[rq_rng_below(rng, COUNT(modes))], .is_bound = pinned };
+        retry r = { .mode = modes[rq_rng_below(rng, COUNT(modes))], .is_pinned = pinned, .is_bound = pinned };
         unsigned effects = 0;
         for (int step = 0; step < 30; step++) {
                 *now_us += 10;
@@ -151,9 +167,10 @@ static void run_request(rq_rng *rng, roster *nodes, uint64_t *now_us) {
                 const struct fate *fate = &fates[rq_rng_below(rng, COUNT(fates))];
                 effects += fate->effect == 2 || (fate->effect == 1 && rq_rng_below(rng, 2) == 0);
                 assert_true(r.mode != RETRY_ONCE || effects <= 1);
-                const retry_verdict verdict = retry_judge(&r, slot, &fate->result, roster_usable(nodes));
+                const retry_verdict verdict = retry_judge(&r, slot, &fate->result, nodes);
                 if (verdict == RETRY_DELIVER) {
                         assert_true(fate->effect > 0 || effects == 0);
+                        assert_false(pinned && fate->result.status == 421);
                         return;
                 }
                 if (verdict == RETRY_GIVE_UP)
@@ -377,7 +394,8 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_choice), cmocka_unit_test(test_an_election_loses_no_follower),
                 cmocka_unit_test(test_verdicts), cmocka_unit_test(test_random_faults), cmocka_unit_test(test_lineage),
- cmocka_unit_test(test_a_copy_is_followed_only_when_the_cluster_joins_it),
+                cmocka_unit_test(test_the_refusal_of_a_stream_is_never_delivered),
+                cmocka_unit_test(test_a_copy_is_followed_only_when_the_cluster_joins_it),
                 cmocka_unit_test(test_positions_never_fall),
                 cmocka_unit_test(test_a_database_forgets_only_its_own_routes),
                 cmocka_unit_test(test_a_name_counts_only_with_accepted_credentials),
