@@ -260,7 +260,7 @@ static void on_read(exchange *ex, const Rq__Changes *m, rq_bytes lines) {
         if (lines.size == 0 && !(at_once && more_there) && !ex->params.once)
                 tell_alive(ex, r->next_index, m->next_sequence);
         r->next_sequence = m->next_sequence;
-        r->newest = m->next_index == 0; /* the store was closing its files, and has told nothing */
+        r->newest &= m->next_index == 0; /* before version 0.6, an interrupted store names no position */
         if ((ex->params.once && lines.size == 0) || is_over(ex))
                 end(ex, (rq_bytes) {0});
         else
@@ -387,7 +387,7 @@ static void hold(exchange *ex, const exchange_wait *wait, uint64_t after_us) {
 
 static void await_next_part(exchange *ex) { hold(ex, &for_changes, ANSWER_WAIT_US); }
 
-/* The store cannot open this database now. The client may find a node that can. */
+/* The store cannot read this database now. The client may find a node that can. */
 static void wait_for_database(exchange *ex) {
         const changes_request *r = exchange_own(ex);
         if (!r->begun && rq_clock_mono_us() >= ex->deadline_us)

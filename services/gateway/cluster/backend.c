@@ -265,7 +265,8 @@ static void send_read_again(exchange *ex) {
                 return;
         }
         if (++ex->op->trip.links_lost >= LINKS_LOST_MAX) {
-                finish_with(ex, FAILED_REFUSED, FAILED_CRASHED,
+                const bool is_suspect = !ex->op->of_catalog && !ex->op->has_own_sql; /* only a client's SQL is */
+                finish_with(ex, FAILED_REFUSED, is_suspect ? FAILED_CRASHED : FAILED_STORE_FAILED,
                             "the connection to rq-consensus or rq-store broke twice");
                 return;
         }

@@ -71,6 +71,16 @@ static rq_err put_head(rq_buf *lines, const Rq__Changes *c) {
                              outcomes[c->outcome], c->next_index, c->next_sequence, c->oldest_index, c->applied_index);
 }
 
+/* For a service, READ without lines means that no change is left. A tool just continues from the next position. */
+static Rq__Changes__Outcome outcome_for(const asker *to) {
+        const enum change_answer answer = to->reader.ask->answer;
+        if (answer == CHANGES_INTERRUPTED && ipc_link_role(to->link) != IPC_TOOL)
+                return RQ__CHANGES__OUTCOME__RETRY;
+        return answer == CHANGES_OFF    ? RQ__CHANGES__OUTCOME__OFF
+               : answer == CHANGES_GONE ? RQ__CHANGES__OUTCOME__GONE
+                                        : RQ__CHANGES__OUTCOME__READ;
+}
+
 static rq_err prepare_response(const change_links *n, asker *to, const store_state *at) {
         change_ask *ask = to->reader.ask;
         Rq__Changes *body = &to->body;
@@ -80,9 +90,7 @@ static rq_err prepare_response(const change_links *n, asker *to, const store_sta
                 body->outcome = RQ__CHANGES__OUTCOME__RETRY;
                 return RQ_OK;
         }
-        body->outcome = ask->answer == CHANGES_OFF    ? RQ__CHANGES__OUTCOME__OFF
-                        : ask->answer == CHANGES_GONE ? RQ__CHANGES__OUTCOME__GONE
-                                                      : RQ__CHANGES__OUTCOME__READ;
+        body->outcome = outcome_for(to);
         body->next_index = ask->from.index;
         body->next_sequence = ask->from.sequence;
         body->oldest_index = ask->span.oldest;

@@ -293,6 +293,8 @@ void change_asks_stop(change_asks *a) {
         a->thread_runs = false;
         while (a->todo != NULL) {
                 change_ask *ask = a->todo;
+                if (!ask->span.on || ask->reads_on)
+                        ask->answer = CHANGES_INTERRUPTED;
                 a->todo = ask->next;
                 ask->next = a->answered;
                 a->answered = ask;

@@ -36,7 +36,7 @@ typedef struct change_ask {
         rq_buf tables, names;
         rq_buf rights;            /* what filter.reader borrows */
 
-        enum change_answer { CHANGES_READ, CHANGES_OFF, CHANGES_GONE } answer;
+        enum change_answer { CHANGES_READ, CHANGES_OFF, CHANGES_GONE, CHANGES_INTERRUPTED } answer;
         rq_buf lines;
         change_log_span span;
         change_place place;       /* of from, as far as it is known */
@@ -48,8 +48,8 @@ void change_ask_free(change_ask *ask);
 
 /* wake is signalled when there are answers. Errors: RQ_ENOMEM. */
 rq_err change_asks_new(change_log *log, rq_wake *wake, change_asks **ret_asks);
-/* Ends the thread. Asks that have no answer yet are answered: nothing was read, and `from` says where
- * to go on (index 0: as was asked). */
+/* Ends the thread. Open asks are answered without lines, and `from` says where to continue (index 0: as was asked).
+ * Those that have not yet read all existing changes get CHANGES_INTERRUPTED. */
 void change_asks_stop(change_asks *asks);
 /* If all asks only wait for new changes, gives them back unanswered, and returns true. They can be added again. */
 bool change_asks_withdraw(change_asks *asks);
