@@ -18,6 +18,11 @@ static bool may_take_cut(const reads *r, const read_request *q) {
 
 /* True: it waits. */
 bool read_begin_archive(reads *r, read_request *q, uint64_t deadline_us) {
+        /* A failure during the download could not say why. */
+        if (r->main->state.index > router_catalog(r->router)->index && !q->job.query->exported->archive->skips_failed) {
+                read_refuse(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, CUT_IS_BEHIND);
+                return false;
+        }
         const rq_err e = may_take_cut(r, q) ? archive_source_new(r->router, r->main->options.applier.cuts,
                                                                  q->job.query->exported->archive, &q->archive)
                                             : RQ_EFULL;

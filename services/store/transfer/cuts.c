@@ -83,7 +83,7 @@ static void hold(cut *c, uint64_t number, files *f, const store_state *state) {
         unlock(all);
         held_state_open(&h, f, state);
         if (h.index > index)
-                held_state_lose(&h, REPLACED);
+                held_state_lose(&h, CUT_IS_BEHIND);
         lock(all);
         put(c, id, number, MEMBER_UNCHANGED, &h);
 }

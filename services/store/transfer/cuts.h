@@ -8,6 +8,10 @@
 
 enum { CUTS_MAX = 4, CUT_KEPT_OPEN_MAX = 12 };
 
+#define CUT_IS_BEHIND                                                                                                  \
+        "a database is ahead of the applied log, as after a snapshot or a crash: try again when the node follows a "   \
+        "leader, or back up each database separately"
+
 typedef struct cuts cuts;
 typedef struct cut cut;
 

@@ -318,6 +318,25 @@ def keeps_its_writes(c, nodes, said):
     c.same_everywhere(nodes, ["all", "without it"])
 
 
+def backups_after_a_crash_without_a_leader(c):
+    """The databases may be ahead of what the node knows to be committed. Then they have no common position."""
+    nodes = c.grown(3)
+    c.need(ask(nodes[0], "PUT", "/databases/other").status == 201, "a second database")
+    for node in nodes:
+        node.stop()
+        node.start()
+    for node in nodes:
+        node.wait_ready(LONG)
+    write(nodes[0], "the last write")
+    for node in nodes:
+        node.kill_tree()
+    nodes[0].start()
+    wait_for("a backup of one database", LONG, lambda: b"the last write" in ask(nodes[0], "GET", "/db/backup?noleader").body)
+    archive = ask(nodes[0], "GET", "/backup?noleader")
+    c.check((b"the last write" if archive.status == 200 else b"back up each database separately") in archive.body,
+            "the archive: %d %s" % (archive.status, archive.body[:300]))
+
+
 def longest_log_is_slow_to_stand(c):
     """It is connected, so the others wait for it, although they are a majority and time out first."""
     nodes, _ = with_unequal_logs(c, lambda node: node.kill_tree())
@@ -545,7 +564,8 @@ def with_tls(c):
 
 
 TESTS = [one_of_three, peers_json, same_file_after_a_missed_change, longest_log_comes_last, longest_log_was_killed, longest_log_comes_after_compaction,
-         longest_log_is_slow_to_stand, majority_comes_back, told_by_another, by_mistake, half_of_a_peers_json, rebuilt, twice, with_tls]
+         longest_log_is_slow_to_stand, majority_comes_back, told_by_another, by_mistake, half_of_a_peers_json, rebuilt, twice, with_tls,
+         backups_after_a_crash_without_a_leader]
 
 
 if __name__ == "__main__":
