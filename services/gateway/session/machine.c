@@ -65,7 +65,7 @@ static const struct {
         { PENDING | LOST, ON(DESCRIBE),                 { SAME, DO_AUTOCOMMIT, false } },
         { LOST, ANY_SQL,                                { SAME, DO_FAIL_ABORTED, false } },
         { ABORTED, ANY_BEGIN,                           { SAME, DO_FAIL_ABORTED, false } },
-        { ABORTED, ON(COMMIT),                          { PHASE_IDLE, DO_FAIL_NOT_COMMITTED, false } },
+        { ABORTED, ON(COMMIT),                          { PHASE_COMMIT_FAILED, DO_FAIL_NOT_COMMITTED, false } },
         { ABORTED | COMMIT_FAILED, ON(ROLLBACK),        { PHASE_IDLE, DO_SUCCEED, false } },
         { IN_DOUBT, ON(COMMIT),                         { PHASE_RESOLVING_COMMIT, DO_RESOLVE, false } },
         { IN_DOUBT, ON(ROLLBACK),                       { PHASE_RESOLVING_ROLLBACK, DO_RESOLVE, false } },

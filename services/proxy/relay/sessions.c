@@ -146,17 +146,22 @@ static void roll_back(proxy *p, const traffic *t, const call_request *failed) {
         (void) call_start(p, &request, NULL, NULL, &c);
 }
 
-static void lose_transaction(proxy *p, const traffic *t, const call_request *request) {
-        (void) affinity_put(&p->owners, request->owner, t->state_key, request->node, AFFINITY_LOST);
-        count_lost(p, t->target, request->fields);
-        roll_back(p, t, request);
+/* Whether a transaction of /db/tx went with its node, and has certainly not committed. */
+static bool is_lost(proxy *p, const traffic *t, const call_request *request, const call_response *response) {
+        affinity_mark mark;
+        if (t->kind != TRAFFIC_TX_COMMIT)
+                return response->failure != ERROR_NONE && response->failure != ERROR_OVERLOADED &&
+                       affinity_get(&p->owners, t->state_key, &mark) != NODE_ANY && mark == AFFINITY_OPEN;
+        if (response->status == 421) /* other nodes settle no commit for a user who may not write */
+                return request->is_first_commit;
+        return request->node != NODE_ANY && (response->node != request->node || response->was_interrupted) &&
+               response->status == 404 && response->error == ERROR_NOT_COMMITTED;
 }
 
 bool sessions_learn(proxy *p, const http_conn *conn, const traffic *t, const call_request *request,
                     const call_response *response) {
         const holder by = { .all = &p->holdings, .owner = response->owner, .target = t->target,
                             .fields = request->fields, .accepted_us = exchange_started_us(conn) };
-        affinity_mark mark;
         if (response->failure == ERROR_NONE && response->status == 200 && !response->is_partial &&
             (t->state != STATE_NONE || sessions_read_response(t)))
                 learn_from_success(p, &by, t, request, response);
@@ -164,28 +169,12 @@ bool sessions_learn(proxy *p, const http_conn *conn, const traffic *t, const cal
                 affinity_hold(&p->owners, t->state_key, &by); /* as on a node, the latest credentials count */
         if (t->state == STATE_SESSION_TRANSACTION && reports_loss(response))
                 sessions_count_lost(p, response->owner, t->target, request->fields, t->state_key);
-        if (t->state != STATE_TRANSACTION)
+        if (t->state != STATE_TRANSACTION || !is_lost(p, t, request, response))
                 return false;
-        /* Other nodes settle no commit for a user who may not write. */
-        if (request->is_first_commit && response->status == 421) {
-                lose_transaction(p, t, request);
-                return true;
-        }
-        if (t->kind == TRAFFIC_TX_COMMIT) {
-                /* Another node has settled it. */
-                const bool has_moved = response->node != request->node || response->was_interrupted;
-                const bool is_lost = request->node != NODE_ANY && has_moved && response->failure == ERROR_NONE &&
-                                     response->status == 404 && response->error == ERROR_NOT_COMMITTED;
-                if (is_lost)
-                        count_lost(p, t->target, request->fields);
-                if (is_lost && response->node != request->node)
-                        roll_back(p, t, request);
-                return is_lost;
-        }
-        if (response->failure == ERROR_NONE || response->failure == ERROR_OVERLOADED ||
-            affinity_get(&p->owners, t->state_key, &mark) == NODE_ANY || mark != AFFINITY_OPEN)
-                return false;
-        lose_transaction(p, t, request);
+        (void) affinity_put(&p->owners, request->owner, t->state_key, request->node, AFFINITY_LOST);
+        count_lost(p, t->target, request->fields);
+        if (response->failure != ERROR_NONE || response->node != request->node)
+                roll_back(p, t, request);
         return true;
 }
 

@@ -57,7 +57,7 @@ static prediction command_after_loss(model m, session_event e) {
         if (!ends(e))
                 return then(m, DO_FAIL_ABORTED);
         if (!m.maybe_committed)
-                return then(idle, e == ON_COMMIT ? DO_FAIL_NOT_COMMITTED : DO_SUCCEED);
+                return e == ON_COMMIT ? then(commit_failed, DO_FAIL_NOT_COMMITTED) : then(idle, DO_SUCCEED);
         m.asks_to_commit = e == ON_COMMIT;
         return calls(m, DO_RESOLVE);
 }
