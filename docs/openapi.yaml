@@ -408,7 +408,7 @@ paths:
             text/event-stream: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
-        '409': {description: A member runs a version before 0.6}
+        '409': {description: 'A member runs a version before 0.6, or `min_index` is of another epoch'}
         '429': {$ref: '#/components/responses/Slowed'}
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -434,6 +434,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '404': {description: There is no such thing, or not any more. Nothing was done}
+        '409': {description: '`min_index` is of another epoch. Reread the tables'}
         '410': {description: These changes are gone from this node. `oldest` is the first index that it has}
         '429': {$ref: '#/components/responses/Slowed'}
         '501': {$ref: '#/components/responses/Older'}

@@ -33,6 +33,7 @@ enum {
         STORE_AGAIN_US    = 100 * 1000,       /* while it restarts */
         CLIENT_BYTES_MAX  = 256 * 1024,       /* that the client hasn't taken yet */
         LINE_BYTES        = 160,
+        FIELD_BYTES       = 48,               /* of a header line */
         ERROR_LINE_BYTES  = FAILURE_TEXT_BYTES + LINE_BYTES,
 };
 
@@ -93,7 +94,8 @@ typedef struct refusal {
 static const refusal off = { 404, ERROR_NOT_FOUND, "OFF" }, no_branch = { 404, ERROR_NOT_FOUND, "NO_BRANCH" },
                      dropped = { 410, ERROR_GONE, "GONE" }, old = { 501, ERROR_UPGRADE_PENDING, "OLD" },
                      behind = { 503, ERROR_UNAVAILABLE, "BEHIND" }, no_store = { 503, ERROR_UNAVAILABLE, "NO_STORE" },
-                     no_database = { 404, ERROR_NO_DATABASE, "NO_DATABASE" };
+                     no_database = { 404, ERROR_NO_DATABASE, "NO_DATABASE" },
+                     other_epoch = { 409, ERROR_WRONG_EPOCH, "WRONG_EPOCH" };
 
 static void refuse(exchange *ex, refusal why, const char *text, uint64_t oldest) {
         const changes_request *r = exchange_own(ex);
@@ -206,16 +208,19 @@ static void tell_alive(exchange *ex, uint64_t next_index, uint64_t next_sequence
 
 static void begin_answer(exchange *ex) {
         changes_request *r = exchange_own(ex);
-        char fields[LINE_BYTES] = CHANGES_UNBUFFERED;
+        char fields[3 * FIELD_BYTES] = CHANGES_UNBUFFERED;
         const http_head head = { .status = 200, .content_type = r->events ? EVENTS : NDJSON, .served_by = true,
                                  .fields = fields };
         if (r->begun)
                 return;
+        char *p = fields + strlen(fields);
+        if (ex->gw->node.epoch != 0) /* of the positions (hazard 33) */
+                p += snprintf(p, FIELD_BYTES, "X-Rq-Epoch: %016" PRIx64 "\r\n", ex->gw->node.epoch);
         /* Lets rq-proxy notice a revocation that happens while it resumes the stream. */
         if (table_rights(ex) != NULL && (ex->rights->now.database & PRIVILEGE_SELECT) == 0 &&
             ex->params.tables.size == 0)
-                (void) snprintf(fields, sizeof fields, CHANGES_UNBUFFERED "X-Rq-Revoked-Index: %llu\r\n",
-                                (unsigned long long) identity_revoked_index(ex->identity));
+                (void) snprintf(p, FIELD_BYTES, "X-Rq-Revoked-Index: %" PRIu64 "\r\n",
+                                identity_revoked_index(ex->identity));
         r->begun = true;
         http_answer_begin(ex->conn, &head);
         if (r->events) /* a browser that lost its connection comes back after a second */
@@ -298,8 +303,11 @@ static void on_min_index(exchange *ex, unsigned status, rq_bytes result) {
         (void) result;
         if (status == 200)
                 ask(ex);
+        else if (ex->op->error == ERROR_WRONG_EPOCH)
+                refuse(ex, other_epoch, "min_index is of another epoch: the cluster was recovered by force, and may "
+                                        "have lost changes. Reread the tables, and start a new stream", 0);
         else
-                refuse(ex, behind, "this node has not reached min_index, or is in another epoch: ask another one", 0);
+                refuse(ex, behind, "this node has not reached min_index: ask another one", 0);
 }
 
 static void pass_refusal(exchange *ex, rq_bytes reason) {
@@ -556,7 +564,7 @@ static void read_changes(exchange *ex) {
         }
         r->newest = place.size == 0;
         /* Otherwise `once` would end early on a node that lags. */
-        if (ex->params.min_index > 0 && !ex->params.has_branch)
+        if ((ex->params.min_index > 0 || ex->params.has_min_epoch) && !ex->params.has_branch)
                 backend_start_internal(ex, WAY_QUERY, READ_NONE, "SELECT 1", on_min_index);
         else
                 ask(ex);

@@ -395,20 +395,62 @@ def the_node_of_a_transaction_is_replaced(c):
     stops_cleanly(c, proxy)
 
 
-def the_node_of_a_read_only_user_is_lost(c):
-    """No other node settles such a user's commit."""
+def a_commit_finds_its_node_lost(c):
+    """The commit fails, and the rollback that follows succeeds. No other node settles the commit of a read-only user."""
+    def hrana(user, baton, *texts):
+        return user.json("POST", "/v2/pipeline", {"baton": baton, "requests": [{"type": "execute", "stmt": {"sql": sql}} for sql in texts]})
+
     admin = harness.started(c, 3)
     admin.json("PUT", "/databases/shop")
     proxy = rqproxy.started(c, admin.nodes, *CALM)
     all_healthy(proxy, 3)
-    reader = admin.member("reader", harness.grant("select", "shop")).within("shop").on(proxy)
-    owner, name = proxy.at_one_node(admin.nodes, lambda: reader.json("POST", "/db/tx", ["SELECT 1"])["transaction"])
+    users = [admin.member(name, harness.grant(privileges, "shop")).within("shop").on(proxy)
+             for name, privileges in (("reader", "select"), ("writer", "select,insert"))]
+    owner, begun = proxy.at_one_node(admin.nodes, lambda: [
+        (user, "/db/tx/" + user.json("POST", "/db/tx", ["SELECT 1"])["transaction"], hrana(user, None, "BEGIN", "SELECT 1")["baton"]) for user in users])
     owner.kill_tree()
     led([node for node in admin.nodes if node is not owner])
     wait_for("it is down", LONG, lambda: proxy.states()[owner.node_id] == "down")
-    for _ in range(2):
-        response = reader.request("POST", "/db/tx/%s/commit" % name, timeout=LONG + 10)
-        c.check(response.status == 409 and b"database is locked" in response.body, "the commit: %d %s" % (response.status, response.body))
+    for user, name, baton in begun:
+        for _ in range(2):
+            response = user.request("POST", name + "/commit", timeout=LONG + 10)
+            c.check(response.status == 409 and b"database is locked" in response.body, "the commit: %d %s" % (response.status, response.body))
+        response = user.request("DELETE", name)
+        c.check(response.status == 200, "the rollback: %d %s" % (response.status, response.body))
+        commit = hrana(user, baton, "COMMIT")
+        c.check(commit["results"][0]["error"]["code"] == "SQLITE_BUSY", "libSQL's commit: %s" % commit)
+        rollback = hrana(user, commit["baton"], "ROLLBACK")
+        c.check(rollback["results"][0]["type"] == "ok", "libSQL's rollback: %s" % rollback)
+    stops_cleanly(c, proxy)
+
+
+def changes_resume_only_in_their_epoch(c):
+    """After a forced recovery, an old position may name other changes."""
+    admin = harness.started(c, 3)
+    admin.json("PUT", "/databases/shop")
+    for caller in (admin, admin.within("shop")):
+        caller.json("PUT", "/db/changes")
+    proxy = rqproxy.started(c, admin.nodes, *CALM)
+    user = admin.member("reader", harness.grant("select", "shop")).within("shop")
+    streams = [(caller.on(server), path + "?once&from=0&fmt=" + form) for server in (admin.node, proxy) for form in ("ndjson", "sse")
+               for caller, path in ((admin, "/db/changes"), (user, "/db/changes"), (admin, "/changes"))]
+
+    def epoch():
+        (found,) = {caller.request("GET", target).get("X-Rq-Epoch") for caller, target in streams}
+        return found
+
+    def resumed(within):
+        responses = [caller.request("GET", "%s&min_index=%s.0" % (target, within)) for caller, target in streams]
+        return [(response.status, response.get("X-Rq-Error")) for response in responses]
+
+    old = epoch()
+    c.check(set(resumed(old)) == {(200, None)}, "before the recovery: %s" % resumed(old))
+    for node in admin.nodes[1:]:
+        node.kill_tree()
+    recover(admin.node, "--yes")
+    admin.node.wait_ready(LONG)
+    c.check(set(resumed(old)) == {(409, "WRONG_EPOCH")}, "with the old epoch: %s" % resumed(old))
+    c.check(set(resumed(epoch())) == {(200, None)}, "with the new epoch: %s" % resumed(epoch()))
     stops_cleanly(c, proxy)
 
 
@@ -545,7 +587,7 @@ def rolling_upgrade_from_0_3(c):
 TESTS = [a_write_cut_at_every_byte, a_commit_cut_at_every_byte, a_late_copy_writes_nothing, a_lost_transaction_never_commits,
          a_short_silence_costs_no_transaction,
          state_stays_with_its_node, nodes_die_and_fall_silent, a_busy_node_keeps_its_queries, nodes_are_cut_off, without_a_majority,
-         a_recovery_next_to_a_majority, the_node_of_a_transaction_is_replaced, the_node_of_a_read_only_user_is_lost,
+         a_recovery_next_to_a_majority, the_node_of_a_transaction_is_replaced, a_commit_finds_its_node_lost, changes_resume_only_in_their_epoch,
          members_are_replaced, a_witness_gets_no_requests, changes_resume, rolling_upgrade_from_0_3]
 
 
