@@ -88,7 +88,8 @@ static const rq_flag flags[] = {
         TEXT("auth", "FILE", "", GATEWAY | CONSENSUS,
              "file of users, passwords and permissions; enables authentication", IN(HTTP), COMMON),
         DURATION("access-staleness", "10s", GATEWAY,
-                 "how long a node without contact to a leader admits the cluster's users", IN(HTTP), .min = 1000 * MS),
+                 "how long a node that cannot reach a leader still accepts the cluster's users and tokens",
+                 IN(HTTP), .min = 1000 * MS),
 
         TEXT("raft-addr", "HOST:PORT", "localhost:4002", CONSENSUS | DISCOVERY | CDC,
              "listen address for connections from other nodes", IN(RAFT), COMMON),
@@ -126,11 +127,11 @@ static const rq_flag flags[] = {
         SWITCH("raft-cluster-remove-shutdown", "false", CONSENSUS, "leave the cluster when stopping", IN(RAFT)),
         SWITCH("raft-non-voter", "false", CONSENSUS | DISCOVERY, "run as a read replica", IN(RAFT), COMMON),
         SWITCH("witness", "false", RQ_USED_ALL,
-               "run as a witness: a third vote for two full nodes, with the end of the log and no database",
+               "run as a witness: a third vote for two full nodes, which stores recent log entries but no database",
                IN(RAFT), COMMON),
         BYTES("witness-log-size", "41943040", CONSENSUS,
               "on a witness: amount of log kept for a full node that is down", IN(RAFT), .min = 262144),
-        TEXT("witness-full", "WHAT", "go-on", CONSENSUS,
+        TEXT("witness-full", "ACTION", "go-on", CONSENSUS,
              "on a witness, when -witness-log-size is used up: go-on (accept writes on one disk only) or stop (reject "
              "writes)", IN(RAFT), .choices = "go-on|stop"),
         DURATION("raft-reap-node-timeout", "0s", CONSENSUS,
@@ -245,7 +246,7 @@ static const rq_flag flags[] = {
                "log index of a write to skip because it never finishes; must match on all nodes; 0: none",
                IN(LIMITS), .min = 0),
 
-        TEXT("log-format", "FORM", "plain", RQ_USED_ALL,
+        TEXT("log-format", "FORMAT", "plain", RQ_USED_ALL,
              "log format on stderr: plain or json (the journal gets structured fields)",
              IN(PROCESS), .choices = "plain|json"),
         TEXT("log-level", "LEVEL", "info", RQ_USED_ALL,

@@ -46,3 +46,6 @@ endforeach()
 install(FILES ${completion}/_rqd ${CMAKE_SOURCE_DIR}/packaging/completion/_rqsql ${CMAKE_SOURCE_DIR}/packaging/completion/_rqctl DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions)
 
 add_custom_target(rq-pages ALL DEPENDS ${made})
+
+# The same tables, and others, for docs/reference.
+add_subdirectory(../reference ${CMAKE_BINARY_DIR}/reference)

@@ -336,6 +336,7 @@ typedef enum alarm_source { OWN, CONSENSUS, STORE } alarm_source;
 
 typedef struct row {
         const char *name, *problem, *remedy;
+        const char *detail;      /* see alarm_description */
         alarm_source source;     /* OWN: judge says it; else a flag of that service, by the alarm's name */
         judge_alarm *judge;
         rq_health level;         /* 0: critical */
@@ -349,7 +350,8 @@ static const row rows[] = {
           "and run rqctl node rebuild",
           .source = CONSENSUS },
         { "disk_unfit", "the data is on a file system that can lose it",
-          "move the data directory to a local disk (ext4 or xfs)", .judge = disk_unfit },
+          "move the data directory to a local disk (ext4 or xfs)", .judge = disk_unfit,
+          .detail = "A network file system is an example" },
         { "log_disk_full", "the log disk is full: this node rejects writes",
           "free some space; writes resume automatically", .source = CONSENSUS },
         { "database_disk_full", "the database disk is full: this node cannot apply writes",
@@ -381,10 +383,12 @@ static const row rows[] = {
         { "node_certificate_misfit", "the certificate for connections between nodes is for another address",
           "install a certificate that lists the node's Raft host as a subject alternative name; the node reloads it "
           "automatically",
-          .judge = certificate_misfit },
+          .judge = certificate_misfit,
+          .detail = "In a single-node cluster, this is only a warning" },
         { "one_disk", "the witness cannot bring the other full node up to date: writes are on one disk, or refused",
           "start or replace the other full node. Raise witness-log-size to tolerate longer outages",
-          .judge = one_disk, .of_cluster = true },
+          .judge = one_disk, .of_cluster = true,
+          .detail = "One full node is down, and the witness's log is full" },
         { "seal_failed", "the leader cannot encrypt writes for the witness: writes stop if a full node fails",
           "journalctl -t rq-consensus -p err on the leader shows the cause. Free memory there, or transfer the "
           "leadership to the other full node",
@@ -392,7 +396,8 @@ static const row rows[] = {
         { "member_away", "a member cannot be reached by the leader",
           "run rqd doctor on that machine to find the cause, such as a missing data disk. If it is permanently lost, "
           "run rqctl node remove",
-          .judge = member_away, .of_cluster = true },
+          .judge = member_away, .of_cluster = true,
+          .detail = "The alarm is raised after 10 s" },
         { "member_rebuilding", "a member has a new data directory, and has not caught up yet",
           "keep the other nodes running, and wait. If it makes no progress, see journalctl -t rq-consensus on the "
           "leader",
@@ -407,13 +412,16 @@ static const row rows[] = {
           "start the members that are down, or check the network between them", .source = CONSENSUS,
           .of_cluster = true },
         { "clock_off", "the clock is wrong", "enable time synchronization: timedatectl set-ntp true",
-                                           .judge = clock_off },
+                                           .judge = clock_off,
+          .detail = "The alarm is raised at an offset of more than 5 s" },
         { "sql_time_stands", "the current time in SQL is ahead and frozen",
           "check the nodes' date. If it is behind, correct it; if it is right, run rqctl clock reset",
-          .judge = sql_time_stands, .of_cluster = true },
+          .judge = sql_time_stands, .of_cluster = true,
+          .detail = "A leader's clock was more than 5 s ahead, or this node's is behind" },
         { "clock_jumped", "the cluster's clock has jumped ahead, so deletions by age are deferred",
           "if the date is right, run rqctl clock confirm; otherwise correct it, and run rqctl clock reset",
-          .judge = clock_jumped, .of_cluster = true },
+          .judge = clock_jumped, .of_cluster = true, .level = RQ_HEALTH_WARNING,
+          .detail = "The alarm is raised for a jump of a day or more" },
         { "backups_late", "no automatic backup for twice the backup interval",
           "see journalctl -t rq-backup -p warning on the node responsible for backups", .judge = backups_late,
           .of_cluster = true },
@@ -421,9 +429,11 @@ static const row rows[] = {
           "see journalctl -t rq-backup -p err. If a database is damaged, restore it; otherwise run rqd backup-now",
           .judge = backup_unproven },
         { "not_ready", "this node is not ready",
-          "see journalctl -p warning -t rq-consensus -t rq-store -t rq-gateway", .judge = not_ready },
+          "see journalctl -p warning -t rq-consensus -t rq-store -t rq-gateway", .judge = not_ready,
+          .detail = "The alarm is raised only if no other alarm explains why" },
         { "config_invalid", "the configuration is invalid: the next start will fail",
-          "correct it, and check it with rqd doctor before you restart", .judge = config_invalid },
+          "correct it, and check it with rqd doctor before you restart", .judge = config_invalid,
+          .detail = "The error is in rq.conf, or in a file that it names" },
         { "folder_unusable", "a data directory is missing, is not writable, or contains another user's files",
           "fix it before the node restarts: run rqd doctor as root on that machine for details",
           .judge = folder_unusable },
@@ -432,24 +442,33 @@ static const row rows[] = {
           .judge = socket_missing },
         { "secret_readable", "a file with secrets is readable by all users",
                              "restrict it to the node's user: chmod 0600",
-          .judge = secret_readable },
+          .judge = secret_readable,
+          .detail = "This concerns the users file and key files" },
         { "log_slow", "the log disk is too slow: an fsync takes as long as the election timeout",
           "measure it with rqd doctor. Check for competing I/O, and for disk errors in journalctl -k",
-          .source = CONSENSUS },
+          .source = CONSENSUS,
+          .detail = "The alarm is raised when the p99 time to fsync the Raft log reaches half of "
+                    "-raft-heartbeat-timeout" },
         { "few_open_files", "the open file limit is too low",
-          "raise the hard limit: LimitNOFILE= in the unit, or ulimit -Hn", .judge = few_open_files },
+          "raise the hard limit: LimitNOFILE= in the unit, or ulimit -Hn", .judge = few_open_files,
+          .detail = "The alarm is raised below 1024" },
         { "disk_low", "a disk is nearly full", "free some space: writes fail when the disk is full", .judge = disk_low,
-          .level = RQ_HEALTH_WARNING },
+          .level = RQ_HEALTH_WARNING,
+          .detail = "The alarm can become critical" },
         { "certificate_expires", "the certificate for HTTPS expires soon",
           VALIDITY_RENEW_REMEDY "; the node reloads it automatically", .judge = certificate_expires,
-          .level = RQ_HEALTH_WARNING },
+          .level = RQ_HEALTH_WARNING,
+          .detail = "The alarm can become critical" },
         { "node_certificate_expires", "the certificate for connections between nodes expires soon",
           VALIDITY_RENEW_REMEDY "; the node reloads it automatically", .judge = node_certificate_expires,
-          .level = RQ_HEALTH_WARNING },
+          .level = RQ_HEALTH_WARNING,
+          .detail = "The alarm can become critical" },
         { "authority_expires", "a CA certificate expires soon",
           "run rqctl certificates renew if rqctl init created the CA. Otherwise add a new CA certificate to that file "
           "on all nodes, and remove the old one when no certificate depends on it",
-          .judge = authority_expires, .level = RQ_HEALTH_WARNING },
+          .judge = authority_expires, .level = RQ_HEALTH_WARNING,
+          .detail = "This concerns -http-ca-cert, -node-ca-cert and intermediate certificates. The alarm can become "
+                    "critical" },
         { "backup_failed", "the last automatic backup failed",
           "it is retried automatically; run rqd backup-now to retry now", .judge = backup_failed,
           .level = RQ_HEALTH_WARNING },
@@ -459,14 +478,16 @@ static const row rows[] = {
           .source = CONSENSUS, .level = RQ_HEALTH_WARNING },
         { "fork_disk_full", "this node lacks the disk space to copy a fork, and its log grows",
           "free some space, or drop and purge the fork: journalctl -t rq-store names it", .source = STORE,
-          .level = RQ_HEALTH_WARNING },
+          .level = RQ_HEALTH_WARNING,
+          .detail = "The alarm accompanies database_blocked" },
         { "database_blocked", "this node cannot copy a fork or open a named database, and its log grows",
           "journalctl -t rq-store names the database and the cause, usually disk space. Before the disk is full, "
           "remove the cause, or run rqctl database drop NAME and rqctl database purge NAME",
           .source = STORE, .level = RQ_HEALTH_WARNING },
         { "database_near_limit", "a named database uses at least 90 % of its size limit",
           "rqctl database list shows the sizes. Delete data, or run rqctl database limit NAME SIZE",
-          .source = STORE, .level = RQ_HEALTH_WARNING },
+          .source = STORE, .level = RQ_HEALTH_WARNING,
+          .detail = "The output of rqctl status names those that you have access to" },
         { "database_unverified", "the database is a copy that no independent database has confirmed",
           "start the nodes that are down: they are compared automatically. If all are up and this persists, see "
           "\"When nodes differ\" in the manual",
@@ -474,9 +495,12 @@ static const row rows[] = {
         { "two_clusters", "there are two clusters",
           "journalctl -t rq-consensus lists both: decide whose data to keep, and restart the other cluster's nodes "
           "with empty data directories",
-          .source = CONSENSUS, .level = RQ_HEALTH_WARNING },
+          .source = CONSENSUS, .level = RQ_HEALTH_WARNING,
+          .detail = "A node of another cluster has contacted this node" },
 };
 _Static_assert(sizeof rows / sizeof rows[0] <= ALARMS_MAX, "a list has room for all");
+
+static rq_health usual_level(const row *r) { return r->level != 0 ? r->level : RQ_HEALTH_CRITICAL; }
 
 static int flag_of(const alarm_facts *f, const row *r) {
         const json_t *flag =
@@ -517,7 +541,7 @@ size_t alarms_judge(const alarm_facts *facts, node_alarm list[static ALARMS_MAX]
                                    .problem = r->problem,
                                    .remedy = r->remedy,
                                    .of_cluster = r->of_cluster,
-                                   .level = r->level != 0 ? r->level : RQ_HEALTH_CRITICAL };
+                                   .level = usual_level(r) };
                 const int level = r->judge != NULL ? r->judge(facts, a->text) : flag_of(facts, r);
                 if (level == UNKNOWN)
                         continue;
@@ -530,6 +554,15 @@ size_t alarms_judge(const alarm_facts *facts, node_alarm list[static ALARMS_MAX]
         leave_out_consequences(list, count);
         qsort(list, count, sizeof *list, worse);
         return count;
+}
+
+bool alarm_describe(size_t index, alarm_description *ret_description) {
+        if (index >= sizeof rows / sizeof rows[0])
+                return false;
+        const row *r = &rows[index];
+        *ret_description = (alarm_description) { .name = r->name, .problem = r->problem, .remedy = r->remedy,
+                                                 .detail = r->detail, .level = usual_level(r) };
+        return true;
 }
 
 const char *alarm_level_text(rq_health level) { return level == RQ_HEALTH_CRITICAL ? "critical" : "warning"; }

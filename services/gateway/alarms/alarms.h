@@ -38,6 +38,16 @@ typedef struct alarm_facts {
 /* Returns how many there are. One that nobody knows of now isn't among them; one that isn't raised is. */
 size_t alarms_judge(const alarm_facts *facts, node_alarm list[static ALARMS_MAX]);
 
+/* What docs/reference/metrics.md says about an alarm. All texts are static. */
+typedef struct alarm_description {
+        const char *name, *problem, *remedy;
+        const char *detail; /* thresholds and special cases; NULL: none */
+        rq_health level;    /* its usual one */
+} alarm_description;
+
+/* False: the index is beyond the last alarm. */
+bool alarm_describe(size_t index, alarm_description *ret_description);
+
 const char *alarm_level_text(rq_health level);
 json_t *alarms_json(const node_alarm *list, size_t count); /* those that are raised */
 

@@ -18,26 +18,26 @@
 enum { SECRET_BYTES_MAX = 512, VARIABLE_BYTES = 48, UNIX_PATH_BYTES_MAX = 107 };
 
 #define FLAGS(X)                                                                                                       \
-        X(NODES, "nodes", "URL,...", "", "Nodes to start from; the proxy discovers the others (required)")             \
-        X(LISTEN, "listen", "ADDRESS,...", "localhost:4000", "Where clients connect: host:port or unix:/path")         \
+        X(NODES, "nodes", "URL,...", "", "Initial node URLs; the proxy discovers the others (required)")               \
+        X(LISTEN, "listen", "ADDRESS,...", "localhost:4000", "Listen addresses: host:port or unix:/path")              \
         X(DATABASE, "database", "NAME", "", "Serve only this database, for clients that cannot use a base URL")        \
         X(DATABASE_DOMAIN, "database-domain", "DOMAIN", "", "Route the host NAME.DOMAIN to the database NAME")         \
         X(USER, "user", "NAME", "", "The proxy's own user, with the permissions ready and status")                     \
-        X(PASSWORD_FILE, "password-file", "FILE", "", "That user's password; or set RQ_PROXY_PASSWORD")                \
+        X(PASSWORD_FILE, "password-file", "FILE", "", "File with the password of -user; or set RQ_PROXY_PASSWORD")     \
         X(CA_CERT, "ca-cert", "FILE", "", "CA of the nodes' certificates, instead of the system's CAs")                \
         X(SERVER_NAME, "server-name", "NAME", "", "Name to expect in the nodes' certificates, instead of their host")  \
         X(NODE_CERT, "node-cert", "FILE", "", "Client certificate to present to the nodes")                            \
         X(NODE_KEY, "node-key", "FILE", "", "Private key for -node-cert")                                              \
         X(CERT, "cert", "FILE", "", "Serve HTTPS with this certificate; required beyond loopback")                     \
         X(KEY, "key", "FILE", "", "Private key for -cert")                                                             \
-        X(CLUSTER_ID, "cluster-id", "ID", "", "Use only this cluster, as /proxy/status names it")                      \
+        X(CLUSTER_ID, "cluster-id", "ID", "", "Use only the cluster with this ID, shown in /proxy/status")             \
         X(TIMEOUT, "timeout", "DURATION", "30s", "How long to retry a request without a timeout parameter")            \
-        X(PROBE_TIMEOUT, "probe-timeout", "DURATION", "500ms", "How long a node may take for a health check")          \
+        X(PROBE_TIMEOUT, "probe-timeout", "DURATION", "500ms", "Timeout of a node's health check")                     \
         X(BUFFER_DIR, "buffer-dir", "DIR", "", "Where to buffer bodies over 1 MiB (default $TMPDIR or /var/tmp)")      \
         X(UNIX_MODE, "unix-mode", "MODE", "0660", "Permissions of a Unix socket")                                      \
         X(UNIX_GROUP, "unix-group", "GROUP", "", "Group of a Unix socket")                                             \
-        X(LOG_LEVEL, "log-level", "LEVEL", "info", "debug, info, warn or error")                                       \
-        X(LOG_FORMAT, "log-format", "FORMAT", "plain", "plain or json")
+        X(LOG_LEVEL, "log-level", "LEVEL", "info", "Minimum log level: debug, info, warn or error")                    \
+        X(LOG_FORMAT, "log-format", "FORMAT", "plain", "Log format: plain or json")
 
 typedef enum flag_id {
 #define X(id, ...) FLAG_##id,
