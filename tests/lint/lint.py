@@ -14,8 +14,11 @@ import re
 import sys
 import itertools
 
+import cited_names
 import consensus_rules
 import gateway_rules
+import markdown_text
+import page_rules
 import project_files
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -109,13 +112,13 @@ def core_is_pure():
             check(ok, f"{rel(path)}:{line}: core/ may not include {name}")
 
 
-SUBJECTS = re.compile(r"(?:^|(?<=[.:] )|(?<=\*\* )|(?<=- ))(?:\*\*)?(?:Who|What|Whoever) [a-z][^?]*?[.:](?: |$)")
+SUBJECTS = re.compile(r"(?:^|(?<=[.:] )|(?<=\*\* )|(?<=- ))(?:\*\*)?(?:Who|What|Whoever) (?!to )[a-z][^?]*?[.:](?: |$)")
 
 
 def sentences_say_who_acts():
     """In the documents, "Who has refused it checks it anew" is "A node that refused the request checks it again"."""
     for name, text in texts():
-        if not name.endswith(".md") or name.startswith("docs/decisions/"):
+        if not name.endswith(".md"):
             continue
         code = False
         for number, line in enumerate(text.split("\n"), 1):
@@ -126,7 +129,7 @@ def sentences_say_who_acts():
 
 
 # Sources whose comments still have such sentences, as most headers do. Strike one off when it is mended.
-UNMENDED = ("services/consensus/", "services/store/", "tests/sim/", "tests/unit/consensus/", "tests/unit/store/", "docs/decisions/")
+UNMENDED = ("services/consensus/", "services/store/", "tests/sim/", "tests/unit/consensus/", "tests/unit/store/")
 
 
 def comments_say_who_acts():
@@ -150,7 +153,7 @@ ROOMS = {
     "backup": ["push", "continuous", "upload", "restore", "location", "point_in_time", "chain", "full", "node", "time", "config", "objects"],
     "client": ["commands", "fleet", "options", "sql", "session", "io", "show", "core"],
     "rqsql": ["as_rqlite", "interpreter", "execute", "terminal", "core"],
-    "rqctl": ["bench", "host", "mirror", "history", "archive", "migrate", "databases", "cluster", "setup", "access", "status", "task"],
+    "rqctl": ["demo", "bench", "host", "mirror", "history", "archive", "migrate", "databases", "cluster", "setup", "access", "status", "task"],
     "proxy": ["hrana", "relay", "cluster", "upstream", "state", "core"],
     "gateway": ["api", "hrana", "figures", "alarms", "session", "cluster", "request", "state", "auth", "load", "csv", "json",
                 "messages", "core"],
@@ -310,17 +313,17 @@ LOG_RESERVED = set()
 
 
 def log_fields_are_documented():
-    """Every field and MESSAGE_ID is in docs/logging.md, every MESSAGE_ID in the
+    """Every field and MESSAGE_ID is in docs/reference/log-events.md, every MESSAGE_ID in the
     catalog of journalctl -x, and the other way round; all are used by somebody."""
     header = ROOT / "common/log/log_fields.h"
-    doc = (ROOT / "docs/logging.md").read_text()
+    doc = (ROOT / "docs/reference/log-events.md").read_text()
     catalog = (ROOT / "systemd/rq.catalog").read_text()
     used = {name for path in SOURCES if path != header for name in re.findall(r"\bRQ_(?:FIELD|MSG)_\w+", path.read_text())}
     names, reserved = header.read_text().split("/* In reserve")
     defined = re.findall(r'^#define (RQ_(?:FIELD|MSG)_\w+)\s+"([^"]+)"', names, re.M)
     kept = re.findall(r'^#define (RQ_(?:FIELD|MSG)_\w+)\s+"([^"]+)"', reserved, re.M)
     for name, value in defined + kept:
-        check(value in doc, f"docs/logging.md: lacks {value}")
+        check(value in doc, f"docs/reference/log-events.md: lacks {value}")
         if (name, value) in defined and name not in LOG_RESERVED:
             check(name in used, f"common/log/log_fields.h: {name} is used by nobody")
     values = [value for _, value in defined + kept]
@@ -330,10 +333,10 @@ def log_fields_are_documented():
     check(set(explained) == ids and len(explained) == len(ids),
           f"systemd/rq.catalog and log_fields.h differ in {', '.join(sorted(set(explained) ^ ids))}")
     told = set(re.findall(r"MESSAGE_ID=([0-9a-f]{32})", doc))
-    check(told == ids, f"docs/logging.md and log_fields.h differ in {', '.join(sorted(told ^ ids))}")
+    check(told == ids, f"docs/reference/log-events.md and log_fields.h differ in {', '.join(sorted(told ^ ids))}")
     fields = {value for value in values if value.startswith("RQ_")}
     listed = set(re.findall(r"^\| `(RQ_[A-Z_]+)` \|", doc, re.M))
-    check(listed == fields, f"docs/logging.md and log_fields.h differ in {', '.join(sorted(listed ^ fields))}")
+    check(listed == fields, f"docs/reference/log-events.md and log_fields.h differ in {', '.join(sorted(listed ^ fields))}")
     for name in re.findall(r"@(\w+)@", catalog):
         check(name in fields, f"systemd/rq.catalog: @{name}@ is no field")
     for path in SOURCES:
@@ -362,12 +365,10 @@ def handbook_quotes_lines():
 
 
 def critical_findings_are_alarms():
-    """What rqd doctor calls critical names the alarm that says the same (decision 0060). Each alarm is in the manual."""
+    """What rqd doctor calls critical names the alarm that says the same (docs/internals/tools.md#alarms)."""
     table = (ROOT / "services/gateway/alarms/alarms.c").read_text().split("static const row rows[]")[1].split("};")[0]
-    alarms, manual = set(re.findall(r'^ {8}\{ "(\w+)"', table, re.M)), (ROOT / "docs/monitoring.md").read_text()
+    alarms = set(re.findall(r'^ {8}\{ "(\w+)"', table, re.M))
     check(len(alarms) > 20, "services/gateway/alarms/alarms.c: the rows of its table aren't found any more")
-    for alarm in sorted(alarms):
-        check(f"`{alarm}`" in manual, f"docs/monitoring.md doesn't name the alarm {alarm}")
     doctor = ROOT / "services/doctor"
     for path in [doctor / "main.c", *sorted(doctor.glob("io/*.c"))]:
         if path.name in ("print.c", "check_alarms.c"): # they only pass on what others have judged
@@ -400,11 +401,11 @@ def formats_are_announced():
 
 @functools.cache
 def texts():
-    """Name and text of every file in the tree, but for this one, which has the patterns."""
+    """Name and text of every file in the tree, except those that contain the patterns and deliberate faults."""
     found = []
     for name in project_files.names(ROOT):
         path = ROOT / name
-        if path.suffix in {".bin", ".png"} or name == "tests/lint/lint.py":
+        if path.suffix in {".bin", ".png"} or name in {"tests/lint/lint.py", "tests/lint/cited_names.py", "tests/lint/test_pages.py"}:
             continue
         with contextlib.suppress(UnicodeDecodeError):
             found.append((name, path.read_text()))
@@ -457,58 +458,16 @@ def references_resolve():
         check(m is None, f"{name}:{text.count(chr(10), 0, m.start()) + 1 if m else 0}: a rule by number: cite an entry of {HAZARDS}, as \"hazard 12\"")
 
 
-@functools.cache
-def headings(path):
-    return re.findall(r"^#{1,6} +(.*?)(?: +#+)? *$", re.sub(r"^(```|~~~).*?^\1", "", path.read_text(), flags=re.M | re.S), re.M)
-
-
-@functools.cache
-def anchors(path):
-    """The anchors of a page's headings, as GitHub makes them: small letters, no punctuation, "-" for a blank."""
-    text = path.read_text()
-    found = []
-    for heading in headings(path):
-        shown = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", heading)
-        name = re.sub(r"[^\w\- ]", "", shown.lower()).replace(" ", "-")
-        found.append(name if name not in found else f"{name}-{sum(re.fullmatch(re.escape(name) + r'(-[0-9]+)?', f) is not None for f in found)}")
-    return set(found) | set(re.findall(r'<a (?:id|name)="([^"]+)"', text))
-
-
-def a_fact_stands_once():
-    """A sentence of twelve words or more stands in one page; the others lead there. Messages of programs may stand in several."""
-    seen = {}
-    for name, text in texts():
-        if not name.endswith(".md") or name.startswith("docs/decisions/"):
-            continue
-        prose = re.sub(r"^( *)(```|~~~).*?^ *\2|^    [^\n]*$|`[^`\n]*`", "", text, flags=re.M | re.S)
-        for sentence in re.split(r"(?<=[.:!?])\s+|\n|\|", prose):
-            words = re.findall(r"[\w'-]+", sentence.lower())
-            if len(words) >= 12:
-                first = seen.setdefault(" ".join(words), name)
-                check(first == name, f"{name}: {first} says the same: \"{sentence.strip()[:100]}\"")
-
-
-def links_lead_somewhere():
-    """A link of a page to a file of the tree, and to a place in it. Decisions are cited by their number, so each has its own."""
-    pages = {name: text for name, text in texts() if name.endswith(".md")}
-    for name, text in pages.items():
-        prose = re.sub(r"^( *)(```|~~~).*?^ *\2|`[^`\n]*`", lambda m: "\n" * m.group(0).count("\n"), text, flags=re.M | re.S)
-        for m in re.finditer(r"\]\(([^()\s]+)\)|^\[[^]]+\]: +(\S+)", prose, re.M):
-            target, _, place = (m.group(1) or m.group(2)).partition("#")
-            if re.match(r"[a-z][a-z+.-]*:", target):
-                continue
-            where = f"{name}:{prose.count(chr(10), 0, m.start()) + 1}"
-            path = (ROOT / name).parent / target if target else ROOT / name
-            check(path.exists(), f"{where}: links to {target}, which isn't there")
-            if place and path.suffix == ".md" and path.exists():
-                check(place in anchors(path.resolve()), f"{where}: {target or name} has no heading for #{place}")
-    numbers = [path.name[:4] for path in (ROOT / "docs/decisions").glob("*.md")]
-    twice = sorted({n for n in numbers if numbers.count(n) > 1})
-    check(len(pages) > 20 and not twice, f"docs/decisions: two have the number {', '.join(twice)}")
+def pages_are_sound():
+    files = dict.fromkeys(project_files.names(ROOT), "") | dict(texts())
+    check(len(markdown_text.pages(files)) > 20, "the pages aren't found any more")
+    for rule in (page_rules.broken_links, page_rules.repeated_sentences, page_rules.incomplete_indexes, page_rules.exceeded_budgets,
+                 cited_names.stale_names, cited_names.stale_decisions):
+        found = list(rule(files))
+        check(not found, "\n".join(found))
 
 
 PAGE = re.compile(r"(?<![\w./-])(?<!'s )((?:[\w.-]+/)*[\w-]+\.(?:md|yaml))\b(?:#([\w-]+)|,[\s*/#]+([A-Z][^.;:()]*))?")
-DECISION = re.compile(r"docs/decisions/(\d{4})")
 HANDBOOK = re.compile(r'"([A-Z][^"]*)" in the (?:handbook|manual)|\bhandbook(?:,| has) "([A-Z][^"]*)"')
 
 
@@ -519,10 +478,10 @@ def plain(text):
 def pages_that_are_named():
     """Comments and messages name pages that exist, by their path, and places in them: "docs/sql.md, Pragmas", "#pragmas", "Pragmas" in the handbook."""
     named = 0
-    handbook = {plain(h) for page in (ROOT / "docs").glob("*.md") for h in headings(page)}
+    handbook = {plain(h) for page in (ROOT / "docs").glob("*.md") for h in markdown_text.headings(page.read_text())}
     for name, text in texts():
         if name.endswith(".md"):
-            continue # links_lead_somewhere() reads them
+            continue # pages_are_sound() reads them
         where = lambda m: f"{name}:{text.count(chr(10), 0, m.start()) + 1}"
         paths = text.replace('", "', "/") if name.endswith(".py") else text # os.path.join("..", "docs", "sql.md")
         for m in PAGE.finditer(paths):
@@ -533,11 +492,9 @@ def pages_that_are_named():
             named += 1
             check(found, f"{where(m)}: names {page}, which isn't there")
             if found and anchor:
-                check(anchor in anchors(found.resolve()), f"{where(m)}: {page} has no heading for #{anchor}")
+                check(anchor in markdown_text.anchors(found.read_text()), f"{where(m)}: {page} has no heading for #{anchor}")
             if found and words:
-                check(any(plain(words).startswith(plain(h.split(",")[0])) for h in headings(found)), f"{where(m)}: {page} has no heading \"{words}\"")
-        for m in DECISION.finditer(text):
-            check(list((ROOT / "docs/decisions").glob(f"{m.group(1)}-*.md")), f"{where(m)}: there is no decision {m.group(1)}")
+                check(any(plain(words).startswith(plain(h.split(",")[0])) for h in markdown_text.headings(found.read_text())), f"{where(m)}: {page} has no heading \"{words}\"")
         for m in HANDBOOK.finditer(re.sub(r'"\s*\n\s*"|\n[\s*#]*', " ", text.replace('\\"', '"'))):
             heading = m.group(1) or m.group(2)
             check(plain(heading) in handbook, f"{name}: docs/ has no heading \"{heading}\"")
@@ -585,21 +542,18 @@ def openapi_is_the_api():
 
 
 def error_codes_are_documented() -> None:
-    """docs/errors.md has rq's own codes with their effects, and docs/openapi.yaml has all codes."""
+    """docs/openapi.yaml has all codes."""
     sqlite, own = (dict(re.findall(r"^ +X\((\w+), (\w+)\)", part, re.M))
                    for part in (ROOT / "proto/error_code.h").read_text().split("#define RQ_ERROR_CODES"))
-    page = set(re.findall(r"^\| `([A-Z_]+)` \| (\w+) \|", (ROOT / "docs/errors.md").read_text(), re.M))
-    differing = page ^ {(name, effect.lower()) for name, effect in own.items()}
-    check(own and not differing, f"docs/errors.md and proto/error_code.h differ in {sorted(differing)}")
     schema = re.search(r"^    ErrorCode:.*?enum: \[(.*?)\]", (ROOT / "docs/openapi.yaml").read_text(), re.M | re.S)
     differing = set(re.findall(r"\w+", schema.group(1) if schema else "")) ^ {*own, *(f"SQLITE_{name}" for name in sqlite)}
-    check(not differing, f"docs/openapi.yaml (ErrorCode) and proto/error_code.h differ in {sorted(differing)}")
+    check(own and not differing, f"docs/openapi.yaml (ErrorCode) and proto/error_code.h differ in {sorted(differing)}")
 
 
 def main():
     for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, consensus_has_parts, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
                  flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
-                 tops_are_small, references_resolve, a_fact_stands_once, links_lead_somewhere, pages_that_are_named, python_names, error_codes_are_documented, openapi_is_the_api):
+                 tops_are_small, references_resolve, pages_are_sound, pages_that_are_named, python_names, error_codes_are_documented, openapi_is_the_api):
         rule()
     for text in problems:
         print(text)
