@@ -467,7 +467,7 @@ def pages_are_sound():
         check(not found, "\n".join(found))
 
 
-PAGE = re.compile(r"(?<![\w./-])(?<!'s )((?:[\w.-]+/)*[\w-]+\.(?:md|yaml))\b(?:#([\w-]+)|,[\s*/#]+([A-Z][^.;:()]*))?")
+PAGE = re.compile(r"(?<![\w./-])(?<!'s )((?:[\w.-]+/)*[\w-]+\.(?:md|yaml))\b(?!\.in\b)(?:#([\w-]+)|,[\s*/#]+([A-Z][^.;:()]*))?")
 HANDBOOK = re.compile(r'"([A-Z][^"]*)" in the (?:handbook|manual)|\bhandbook(?:,| has) "([A-Z][^"]*)"')
 
 
@@ -488,7 +488,8 @@ def pages_that_are_named():
             page, anchor, words = m.groups()
             if page.endswith(".yaml") and not page.startswith("docs/"):
                 continue
-            found = next((p for p in (ROOT / page, (ROOT / name).parent / page) if p.is_file()), None)
+            base = ROOT / "docs" if name.startswith("packaging/reference/") else (ROOT / name).parent # as the generator resolves links
+            found = next((p for p in (ROOT / page, base / page) if p.is_file()), None)
             named += 1
             check(found, f"{where(m)}: names {page}, which isn't there")
             if found and anchor:
