@@ -1,25 +1,120 @@
-# The HTTP API of an rq node. docs/http-api.md explains it; tests/lint and tests/system/http_api/openapi.py hold this file against
-# the gateway. Flags count as set by their presence, whatever their value: leave them out, or send true.
+# The HTTP API of an rq node. docs/reference/http-api.md is generated from this file by packaging/reference/generate.
+# tests/lint and tests/system/http_api/openapi.py compare it with the gateway.
+# A Boolean parameter is true if present, whatever its value. x-rq-extension marks additions to rqlite's data endpoints.
 openapi: 3.1.0
 info:
   title: rq
   version: '0.2'
   summary: SQLite's full SQL, replicated, over HTTP
   description: |
-    Speaks the HTTP API of rqlite v10. Any node serves every request.
-    The names behind `basic` and `token` are the permissions that a request needs, on nodes with `-auth`.
+    rq implements the HTTP API of rqlite v10. Any node serves every request.
+    The names after `basic` and `token` are the permissions that a request needs, on nodes with `-auth`.
     A response has an `X-Rq-Warning` header for each parameter or value that was ignored, for a reused `Idempotency-Key`, and for loaded data that rq treats differently from its source.
-    Every response with a status from 400 on has an `X-Rq-Error` header, whose value is an `ErrorCode`.
+    Every response with a status of 400 or above has an `X-Rq-Error` header, whose value is an `ErrorCode`.
 servers:
   - url: http://localhost:4001
   - url: http://localhost:4001/databases/{database}
     description: A named database. It has the paths for SQL, sessions, Hrana and data, and refuses unknown parameters
     variables: {database: {default: default}}
+tags:
+  - name: SQL
+  - name: Transactions and sessions
+  - name: Databases
+    description: |
+      See [named databases](databases.md).
+
+      Requests that create, fork, drop, undrop or purge a database, or set `size-limit`, `/db/concurrent` or `/db/read-only`, accept an [idempotency key](http-api.md#idempotency-keys). For 24 hours, a retry of a successful request does nothing, even if another database now has the name. The cluster keeps the newest 30,000 such keys.
+  - name: Loads and backups
+  - name: Change streams
+  - name: History and undo
+    description: 'See [undo](undo.md).'
+  - name: Branches
+    description: |
+      See [branches](branches.md) for what they are for.
+
+      ```sh
+      curl -XPOST localhost:4001/db/branches
+      # {"branch":"3f1c9a52-7d0e-4b8a-9c41-5e2f6a7b8c9d","as_of":{"index":4711,"time":"2026-12-20T16:05:00.120433Z"}}
+      curl -XPOST "localhost:4001/db/execute?branch=$ID" -H 'Content-Type: application/json' -d '["UPDATE orders SET price = price * 2"]'
+      curl localhost:4001/db/branches/$ID/changes
+      curl -XPOST localhost:4001/db/branches/$ID/apply
+      curl -XDELETE localhost:4001/db/branches/$ID
+      ```
+
+      With `branch=ID`, `/db/query`, `/db/execute` and `/db/request` run statements on the branch, one request at a time. They need `branch`, and each statement's [grants](access.md#what-a-statement-needs). `/db/backup` downloads the branch, and needs `branch` and `backup`.
+
+      For users in the `-auth` file, the `branch` permission replaces grants: they can read all current data, and use any branch whose ID they know. [Users stored in the cluster](access.md) can use only their own branches. The list has only the client's own branches, so an anonymous client's list is empty. A user of the `-auth` file with `all` sees every branch, as does every client of a node without users.
+
+      On a branch, `-max-read-memory` limits the memory of both reads and writes.
+
+      To keep pragmas, temporary tables and `last_insert_rowid()` between requests, use the [`session`](http-api.md#sessions) parameter or `rqsql --branch`. On a branch, a transaction can't span requests.
+
+      Branches don't support [session URLs](http-api.md#session-urls), `/db/tx`, Hrana (libSQL's protocol), loads, queued writes, `Idempotency-Key` or `VACUUM`.
+  - name: Access control
+    description: |
+      These endpoints manage [users, roles and tokens](access.md). They reject unknown JSON fields and query parameters.
+
+      When a request removes rights, the response's `unconfirmed` array lists the nodes that don't enforce the change yet. Every change accepts an [idempotency key](http-api.md#idempotency-keys). A new token is shown only once: if you retry the request that created it, you get `ALREADY_APPLIED` and the token's ID.
+  - name: Nodes and leader
+  - name: Readiness
+  - name: Monitoring
+  - name: Requests in progress
+  - name: Hrana
+    description: |
+      rq supports versions 1 to 3 of Hrana, [libSQL's protocol](https://github.com/tursodatabase/libsql/blob/main/docs/HRANA_3_SPEC.md). Use a node's address as a [client's](languages.md) URL:
+
+      ```javascript
+      import { createClient } from "@libsql/client";
+      const db = createClient({ url: "http://localhost:4001" });
+      await db.batch([
+          "CREATE TABLE items(id INTEGER PRIMARY KEY, name TEXT)",
+          { sql: "INSERT INTO items(name) VALUES(?)", args: ["pen"] },
+      ], "write");
+      ```
+
+      - **A transactional batch** runs as one atomic request.
+      - **Transactions** behave like [interactive transactions](http-api.md#interactive-transactions). Behind a load balancer, set [`-http-self-url`](proxy.md#load-balancers), so that each transaction stays on one node.
+      - **The authentication token** is a [token or JWT](access.md), or `user:password` in base64. Every endpoint accepts this token in an `Authorization: Bearer` header. If the user has only the `query` permission, writes fail with `SQLITE_AUTH`.
+      - **The database URL** can include the query parameters `level`, `timeout` and `db_timeout`.
+      - **Two results differ from Turso's.** In JSON, an infinite REAL is `1e999`, not `null`; Turso's Go driver and Python's `libsql` fail such a query. A batch's condition `error` is false for a skipped step, as Hrana specifies.
+
+      **A Hrana *stream* acts as one connection,** like a [session](http-api.md#sessions). However, many clients open a new stream for each `execute()` call. With such a client, `execute("BEGIN")` would not affect later calls. Over HTTP, rq therefore rejects a stream that contains only `BEGIN` or a pragma. Over a WebSocket, rq accepts such a stream, but rejects the connection's next write. To avoid the error, use `batch()`, `transaction()` or a [session URL](http-api.md#session-urls). `PRAGMA foreign_keys=ON` is always accepted. If a stream leaves `PRAGMA foreign_keys=OFF` unused, rq [refuses cascades](migrations.md#a-lost-pragma) for a while. The mode `"read"` of `batch()` and `transaction()` refuses writes.
+
+      **Errors** carry SQLite's result code name in the `code` field. The connection stays usable after these errors:
+
+      | `code` | meaning | action |
+      |---|---|---|
+      | `SQLITE_BUSY` | Nothing was done. If `extended_code` is `TRANSACTION_CONFLICT` or `NOT_COMMITTED`, the transaction was rolled back | Retry the statement or transaction |
+      | `SQLITE_ABORT` | The transaction was lost because of a restart, a timeout or a switch to another node | Send `ROLLBACK` or `COMMIT` to clear the error. Other statements fail until then |
+      | `RESULT_LOST`, `ALREADY_APPLIED` | The write ran, but its result is unavailable | Don't repeat it |
+      | `OUTCOME_UNKNOWN` | The write or `COMMIT` may have been applied | After `COMMIT`, check the outcome as described below |
+
+      To learn the outcome of a commit, send `COMMIT` again: it fails if the transaction was rolled back. Or send `ROLLBACK`, which fails if the transaction committed. `BEGIN` starts a new transaction without checking the outcome.
+
+      If a response is lost, check the outcome the same way, with the last `baton` (Hrana's stream token) that you received.
+  - name: Legacy libSQL API
+    description: |
+      [DBeaver](languages.md#jdbc-and-dbeaver) uses libSQL's older API:
+
+      ```bash
+      curl localhost:4001 -H 'Content-Type: application/json' -d '{"statements": ["SELECT 1", {"q": "SELECT ? + 1", "params": [1]}]}'
+      ```
+
+      ```json
+      [{"results":{"columns":["1"],"rows":[[1]],"rows_written":0}},{"results":{"columns":["? + 1"],"rows":[[2]],"rows_written":0}}]
+      ```
+
+      In the legacy API, transactions can't span requests.
+  - name: Other libSQL endpoints
+  - name: Console
+    description: 'See [the web console](console.md).'
 paths:
   /db/execute:
     post:
       operationId: execute
-      summary: Run statements as a write
+      summary: Run writes
+      tags: [SQL]
+      description: Rows are returned only for statements with `RETURNING`.
       security: [{basic: [execute]}, {token: [execute]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -45,7 +140,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Statements'}
       responses:
         '200':
-          description: One result for each string. An SQL error is part of its result
+          description: One result per statement. A SQL error is part of its statement's result
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
         '301': {$ref: '#/components/responses/Moved'}
@@ -53,10 +148,10 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -65,7 +160,8 @@ paths:
   /db/query:
     get:
       operationId: queryByUrl
-      summary: Run a read whose SQL stands in the URL
+      summary: Run a read whose SQL is in the URL
+      tags: [SQL]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/q'}
@@ -94,7 +190,7 @@ paths:
         - {$ref: '#/components/parameters/for'}
       responses:
         '200':
-          description: Its result
+          description: The result
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
             text/csv: {}
@@ -104,10 +200,10 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410': {description: This node does not have that past state}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
@@ -117,6 +213,7 @@ paths:
     post:
       operationId: query
       summary: Run reads
+      tags: [SQL]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -145,7 +242,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Statements'}
       responses:
         '200':
-          description: One result for each string
+          description: One result per statement
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
             text/csv: {}
@@ -155,10 +252,10 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410': {description: This node does not have that past state}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
@@ -168,7 +265,8 @@ paths:
   /db/request:
     post:
       operationId: request
-      summary: Run reads and writes mixed
+      summary: Run a mix of reads and writes
+      tags: [SQL]
       security: [{basic: [query, execute]}, {token: [query, execute]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -196,7 +294,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Statements'}
       responses:
         '200':
-          description: One result for each string
+          description: One result per statement
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
         '301': {$ref: '#/components/responses/Moved'}
@@ -204,10 +302,10 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -216,7 +314,9 @@ paths:
   /db/tx:
     post:
       operationId: beginTransaction
-      summary: Begin a transaction over several requests
+      summary: Begin an interactive transaction
+      tags: [Transactions and sessions]
+      description: 'See [interactive transactions](http-api.md#interactive-transactions).'
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/write'}
@@ -236,7 +336,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/OptionalStatements'}
       responses:
         '200':
-          description: The results, and `transaction`, its name
+          description: 'The results, and the transaction''s name in `transaction`'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
         '301': {$ref: '#/components/responses/Moved'}
@@ -256,7 +356,8 @@ paths:
       - {$ref: '#/components/parameters/path_transaction'}
     post:
       operationId: continueTransaction
-      summary: Run its next statements
+      summary: Run statements in a transaction
+      tags: [Transactions and sessions]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -271,18 +372,18 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Statements'}
       responses:
         '200':
-          description: 'The results. `ended`: a statement has ended the transaction, and nothing of it is kept'
+          description: The results. `ended` is true if a statement has aborted the transaction
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
-        '421': {description: The transaction is open at another node}
+        '421': {description: The transaction belongs to another node}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -290,24 +391,25 @@ paths:
         '504': {$ref: '#/components/responses/TimedOut'}
     delete:
       operationId: rollbackTransaction
-      summary: Roll it back
+      summary: Roll back a transaction
+      tags: [Transactions and sessions]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: Nothing of it is kept
+          description: The transaction was rolled back
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
-        '421': {description: The transaction is open at another node}
+        '421': {description: The transaction belongs to another node}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -318,7 +420,8 @@ paths:
       - {$ref: '#/components/parameters/path_transaction'}
     post:
       operationId: commitTransaction
-      summary: Keep all of it, or nothing
+      summary: Commit a transaction
+      tags: [Transactions and sessions]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -326,19 +429,19 @@ paths:
         - {$ref: '#/components/parameters/token'}
       responses:
         '200':
-          description: All of it is kept
+          description: The transaction is committed
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {description: 'A serialization conflict rolled the transaction back. After a deferred foreign key violation, it is still open'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
-        '421': {description: 'The transaction is open at another node, and the user may not write'}
+        '421': {description: 'The transaction belongs to another node, and the user may not write'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -347,13 +450,15 @@ paths:
   /session:
     post:
       operationId: beginSession
-      summary: Name a session, to which all belongs that is sent below its path
+      summary: Create a session URL
+      tags: [Transactions and sessions]
+      description: 'All requests under the returned path share one session. See [session URLs](http-api.md#session-urls).'
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
       responses:
         '200':
-          description: Its name, and its `path`, or with `-http-self-url` its `url`
+          description: 'The session''s name, and its `path` or, with `-http-self-url`, its `url`'
           content:
             application/json:
               schema:
@@ -374,22 +479,25 @@ paths:
       - {$ref: '#/components/parameters/path_session'}
     delete:
       operationId: endSession
-      summary: End it, and roll back its transaction
+      summary: 'End a session, and roll back its open transaction'
+      tags: [Transactions and sessions]
       security: [{basic: [query]}, {token: [query]}]
       responses:
-        '200': {description: It has ended}
+        '200': {description: The session has ended}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
-        '421': {description: The session is at another node}
+        '421': {description: The session belongs to another node}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
   /changes:
     get:
       operationId: readAllChanges
-      summary: Follow the changes of all databases
+      summary: Stream the row changes of all databases
+      tags: [Change streams]
+      description: 'See [the changes of all databases](changes.md#all-databases).'
       security: [{basic: [query, past]}, {token: [query, past]}]
       parameters:
         - {$ref: '#/components/parameters/databases'}
@@ -402,20 +510,22 @@ paths:
         - {$ref: '#/components/parameters/Last-Event-ID'}
       responses:
         '200':
-          description: One JSON object a line, or server-sent events, without end
+          description: 'A continuous stream, with one JSON object per line or as server-sent events'
           content:
             application/x-ndjson: {}
             text/event-stream: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
-        '409': {description: 'A member runs a version before 0.6, or `min_index` is of another epoch'}
+        '409': {description: 'A member must be upgraded first, or `min_index` belongs to another epoch'}
         '429': {$ref: '#/components/responses/Slowed'}
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
   /db/changes:
     get:
       operationId: readChanges
-      summary: Follow every committed change of a row
+      summary: Stream the database's committed row changes
+      tags: [Change streams]
+      description: 'See [change data capture](changes.md) for the events, and how to resume.'
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/from'}
@@ -427,34 +537,35 @@ paths:
         - {$ref: '#/components/parameters/Last-Event-ID'}
       responses:
         '200':
-          description: One JSON object a line, or server-sent events, without end
+          description: 'A continuous stream, with one JSON object per line or as server-sent events'
           content:
             application/x-ndjson: {}
             text/event-stream: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
-        '409': {description: '`min_index` is of another epoch. Reread the tables'}
-        '410': {description: These changes are gone from this node. `oldest` is the first index that it has}
+        '404': {description: The change stream is not enabled}
+        '409': {description: '`min_index` belongs to another epoch. Reread the tables'}
+        '410': {description: This node no longer has these changes. `oldest` is the first index that it retains}
         '429': {$ref: '#/components/responses/Slowed'}
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
     put:
       operationId: keepChanges
-      summary: Keep changes from now on, on all nodes
+      summary: Enable the change stream on all nodes
+      tags: [Change streams]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: The index from which on they are kept
+          description: The log index at which recording starts
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -464,20 +575,21 @@ paths:
         '504': {$ref: '#/components/responses/TimedOut'}
     delete:
       operationId: dropChanges
-      summary: Keep changes no more, and delete them
+      summary: 'Disable the change stream, and delete the changes that undo does not need'
+      tags: [Change streams]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: The index from which on none are kept
+          description: The log index at which recording stops
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -489,18 +601,20 @@ paths:
     get:
       operationId: accessStatus
       summary: Show whether access control is enabled
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: The state, and how many of each there are
+          description: 'The state, and the number of users, roles, tokens and keys'
           content:
             application/json: {schema: {$ref: '#/components/schemas/AccessStatus'}}
         default: {$ref: '#/components/responses/AccessRefused'}
     put:
       operationId: enableAccess
-      summary: Enable access control. Every full node must respond, have a file user with `all`, and give `*` no access to data
+      summary: 'Enable access control. Every full node must respond, have a file user with `all`, and give `*` no access to data'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -513,7 +627,8 @@ paths:
         default: {$ref: '#/components/responses/AccessRefused'}
     delete:
       operationId: disableAccess
-      summary: Disable access control. The catalog is kept. Every full node must respond, and have a file user with `all`
+      summary: 'Disable access control. The catalog is kept. Every full node must respond, and have a file user with `all`'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -528,12 +643,13 @@ paths:
     get:
       operationId: ownRights
       summary: Show the client's own effective rights
+      tags: [Access control]
       security: [{basic: []}, {token: []}, {}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: As this node enforces them
+          description: The rights that this node enforces
           content:
             application/json: {schema: {$ref: '#/components/schemas/OwnRights'}}
         default: {$ref: '#/components/responses/AccessRefused'}
@@ -541,6 +657,7 @@ paths:
     get:
       operationId: checkAccess
       summary: List ineffective grants and other problems
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -553,7 +670,8 @@ paths:
   /access/export:
     get:
       operationId: exportAccess
-      summary: Export roles, users and JWT keys, without hashes or tokens
+      summary: 'Export roles, users and JWT keys, without hashes or tokens'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -567,6 +685,7 @@ paths:
     post:
       operationId: diffAccess
       summary: List the rights that an import would add and remove. Changes nothing
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -589,7 +708,8 @@ paths:
   /access/import:
     post:
       operationId: importAccess
-      summary: Replace roles, users and JWT keys. Users that remain keep their passwords and tokens
+      summary: 'Replace roles, users and JWT keys. Users that remain keep their passwords and tokens'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -607,7 +727,8 @@ paths:
   /access/restore:
     post:
       operationId: restoreAccess
-      summary: Restore the roles, users, tokens and JWT keys of an archive. Load its databases first
+      summary: 'Restore the roles, users, tokens and JWT keys of an archive. Load its databases first'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -635,6 +756,7 @@ paths:
     get:
       operationId: listRoles
       summary: List the roles
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -648,6 +770,7 @@ paths:
     get:
       operationId: getRole
       summary: Describe a role
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -661,6 +784,7 @@ paths:
     put:
       operationId: createRole
       summary: Create a role
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -678,6 +802,7 @@ paths:
     delete:
       operationId: dropRole
       summary: Delete a role that no user or key has
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -693,6 +818,7 @@ paths:
     post:
       operationId: grant
       summary: Add privileges or permissions to a role
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -712,6 +838,7 @@ paths:
     post:
       operationId: revoke
       summary: Remove exactly these privileges or permissions from a role
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -731,6 +858,7 @@ paths:
     get:
       operationId: listUsers
       summary: List the cluster's users
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -744,6 +872,7 @@ paths:
     get:
       operationId: getUser
       summary: Describe a user
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -757,6 +886,7 @@ paths:
     put:
       operationId: createUser
       summary: Create a user
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -773,7 +903,8 @@ paths:
         default: {$ref: '#/components/responses/AccessRefused'}
     post:
       operationId: changeUser
-      summary: Replace a user's password, roles, or both
+      summary: 'Replace a user''s password, roles, or both'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -791,7 +922,8 @@ paths:
         default: {$ref: '#/components/responses/AccessRefused'}
     delete:
       operationId: dropUser
-      summary: Delete a user, and revoke its tokens
+      summary: 'Delete a user, and revoke its tokens'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -807,6 +939,7 @@ paths:
     get:
       operationId: listUserTokens
       summary: List a user's tokens
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -820,7 +953,8 @@ paths:
   /access/tokens:
     get:
       operationId: listTokens
-      summary: List the tokens, without their secrets
+      summary: 'List the tokens, without their secrets'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -832,7 +966,8 @@ paths:
         default: {$ref: '#/components/responses/AccessRefused'}
     post:
       operationId: createToken
-      summary: Create a token. A retry with the same Idempotency-Key creates none, and gets 409 ALREADY_APPLIED
+      summary: 'Create a token. A retry with the same Idempotency-Key creates none, and gets 409 ALREADY_APPLIED'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -859,6 +994,7 @@ paths:
     get:
       operationId: getToken
       summary: Describe the token with this id
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -872,6 +1008,7 @@ paths:
     delete:
       operationId: revokeToken
       summary: Revoke the token with this id
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -887,6 +1024,7 @@ paths:
     get:
       operationId: listJwtKeys
       summary: List the keys that verify JWTs
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -900,6 +1038,7 @@ paths:
     get:
       operationId: getJwtKey
       summary: Describe a key
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -913,6 +1052,7 @@ paths:
     put:
       operationId: addJwtKey
       summary: Accept JWTs for an Ed25519 public key
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -938,7 +1078,8 @@ paths:
         default: {$ref: '#/components/responses/AccessRefused'}
     delete:
       operationId: removeJwtKey
-      summary: Remove a key, and so revoke all its JWTs
+      summary: 'Remove a key, and so revoke all its JWTs'
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -954,6 +1095,7 @@ paths:
     post:
       operationId: revokeJwt
       summary: Refuse the key's JWTs with this jti
+      tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
         - {$ref: '#/components/parameters/path_access_name'}
@@ -979,6 +1121,7 @@ paths:
     get:
       operationId: listDatabases
       summary: List the databases
+      tags: [Databases]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -993,7 +1136,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1004,6 +1147,7 @@ paths:
     get:
       operationId: getDatabase
       summary: Describe a database
+      tags: [Databases]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
@@ -1019,7 +1163,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1029,6 +1173,7 @@ paths:
     put:
       operationId: createDatabase
       summary: Create a database
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
@@ -1045,7 +1190,7 @@ paths:
                 size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
                 concurrent: {type: boolean, default: false, description: Run its transactions concurrently}
                 owner: {$ref: '#/components/schemas/AccessName', description: 'Also create a role and a user of this name, with all privileges in the database, and a token'}
-                expires: {$ref: '#/components/schemas/Expiry', description: "Of the owner's token; default: never"}
+                expires: {$ref: '#/components/schemas/Expiry', description: 'The expiry of the owner''s token (default: never)'}
       responses:
         '201':
           description: The new database
@@ -1056,7 +1201,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1067,6 +1212,7 @@ paths:
     delete:
       operationId: dropDatabase
       summary: Drop a database. It can be restored for 24 hours
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
@@ -1091,7 +1237,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1102,7 +1248,8 @@ paths:
   /databases/{database}/fork/{fork}:
     post:
       operationId: forkDatabase
-      summary: Copy a database, optionally as of a point in time
+      summary: 'Copy a database, optionally as of a point in time'
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
@@ -1129,7 +1276,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '410': {description: This node no longer has that state}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
@@ -1143,10 +1290,12 @@ paths:
     post:
       operationId: undropDatabase
       summary: Restore the database of this name that was dropped last
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
         - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
       requestBody:
         content:
           application/json:
@@ -1165,7 +1314,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1176,11 +1325,13 @@ paths:
   /databases/{database}/purge:
     post:
       operationId: purgeDatabase
-      summary: Delete the dropped databases of this name for good
+      summary: Delete the dropped databases of this name permanently
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
         - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
       requestBody:
         content:
           application/json:
@@ -1199,7 +1350,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1211,10 +1362,12 @@ paths:
     put:
       operationId: setSizeLimit
       summary: Set the size limit of a database
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
         - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
       requestBody:
         required: true
         content:
@@ -1235,7 +1388,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1246,7 +1399,8 @@ paths:
   /v1/namespaces/{database}/create:
     post:
       operationId: createNamespace
-      summary: Create a database, as in libSQL's admin API
+      summary: 'Create a database, as in libSQL''s admin API'
+      tags: [Other libSQL endpoints]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
@@ -1262,13 +1416,13 @@ paths:
                 max_db_size: {type: [integer, string], examples: [10 MiB]}
       responses:
         '200':
-          description: It is created
+          description: The database was created
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1279,7 +1433,8 @@ paths:
   /v1/namespaces/{database}/fork/{fork}:
     post:
       operationId: forkNamespace
-      summary: Copy a database, as in libSQL's admin API
+      summary: 'Copy a database, as in libSQL''s admin API'
+      tags: [Other libSQL endpoints]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
@@ -1296,13 +1451,13 @@ paths:
                 timestamp: {type: string, description: A time in UTC, examples: ['2026-12-20T16:05:00']}
       responses:
         '200':
-          description: It is copied
+          description: The database was copied
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '410': {description: This node no longer has that state}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
@@ -1315,7 +1470,8 @@ paths:
   /v1/namespaces/{database}:
     delete:
       operationId: deleteNamespace
-      summary: Drop a database, as in libSQL's admin API
+      summary: 'Drop a database, as in libSQL''s admin API'
+      tags: [Other libSQL endpoints]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/path_database'}
@@ -1331,13 +1487,13 @@ paths:
                 keep_backup: {type: boolean, description: No effect. A drop never deletes backups}
       responses:
         '200':
-          description: It is dropped
+          description: The database was dropped
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NoDatabase'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1348,7 +1504,8 @@ paths:
   /db/foreign-keys:
     get:
       operationId: getForeignKeys
-      summary: Whether foreign keys are enforced
+      summary: Show whether foreign keys are enforced
+      tags: [Databases]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -1362,7 +1519,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1372,6 +1529,7 @@ paths:
     put:
       operationId: enforceForeignKeys
       summary: Enforce foreign keys on all nodes. Existing rows are not checked
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -1384,7 +1542,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1394,6 +1552,7 @@ paths:
     delete:
       operationId: ignoreForeignKeys
       summary: Stop enforcing foreign keys on all nodes
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -1406,7 +1565,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1417,6 +1576,7 @@ paths:
     put:
       operationId: enableConcurrent
       summary: Run the transactions of the database concurrently
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -1430,7 +1590,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1440,6 +1600,7 @@ paths:
     delete:
       operationId: disableConcurrent
       summary: Run the transactions of the database one at a time
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -1453,7 +1614,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1463,7 +1624,8 @@ paths:
   /db/read-only:
     put:
       operationId: enableReadOnly
-      summary: Make writes to the database fail
+      summary: Make the database read-only
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -1477,7 +1639,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1487,6 +1649,7 @@ paths:
     delete:
       operationId: disableReadOnly
       summary: Allow writes to the database
+      tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -1500,7 +1663,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1511,6 +1674,8 @@ paths:
     post:
       operationId: restore
       summary: Replace the content of the database with its state at `as_of`
+      tags: [History and undo]
+      description: 'See [restoring in place](databases.md#restore-in-place).'
       security: [{basic: [load, past]}, {token: [load, past]}]
       parameters:
         - {$ref: '#/components/parameters/as_of'}
@@ -1527,7 +1692,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1537,7 +1702,21 @@ paths:
   /usage:
     get:
       operationId: usage
-      summary: The size of each database, and its requests summed over the nodes
+      summary: 'Show the size of each database, and its requests summed over all nodes'
+      tags: [Databases]
+      description: |
+        Each entry of `databases` has `name`, `id`, `size_limit` and these fields:
+
+        | field | meaning |
+        |---|---|
+        | `bytes` | in use, without free pages and history |
+        | `refusals` | requests that met a limit, a missing privilege or a read-only database |
+        | `writes` | other requests that write: statements, steps and commits of write transactions, queued writes and loads |
+        | `reads` | all remaining requests to the database |
+        | `seconds` | how long the requests took in the nodes, including their wait for replication |
+        | `errors` | requests in which anything failed, including refusals |
+
+        Each entry of `nodes` has the time `since` which it has counted; a restart resets its counts. Below a base URL, only that database is returned. A cluster user sees the databases on which it has `select`.
       security: [{basic: [query, status]}, {token: [query, status]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -1550,7 +1729,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1561,6 +1740,7 @@ paths:
     get:
       operationId: checkForeignKeys
       summary: Find violations of foreign keys. The default timeout is 24 hours
+      tags: [Databases]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -1574,7 +1754,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1584,20 +1764,21 @@ paths:
   /db/history:
     put:
       operationId: keepHistory
-      summary: Keep past states from now on, on all nodes
+      summary: Enable history on all nodes
+      tags: [History and undo]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: The index from which on they are kept
+          description: The log index at which recording starts
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1606,20 +1787,21 @@ paths:
         '504': {$ref: '#/components/responses/TimedOut'}
     delete:
       operationId: dropHistory
-      summary: Keep past states no more, and delete them
+      summary: 'Disable history, and delete it'
+      tags: [History and undo]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: The index from which on none are kept
+          description: The log index at which recording stops
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1629,7 +1811,8 @@ paths:
   /db/history/forget:
     post:
       operationId: forgetHistory
-      summary: Delete all past states and changes of rows, on all nodes
+      summary: Erase the history and the change stream on all nodes
+      tags: [History and undo]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -1642,7 +1825,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -1652,36 +1835,38 @@ paths:
   /db/branches:
     get:
       operationId: listBranches
-      summary: List the client's branches at this node
+      summary: List your branches of this database on this node
+      tags: [Branches]
       security: [{basic: [branch]}, {token: [branch]}]
       responses:
         '200':
-          description: The member branches has the id, user, age, idle time and size of each
+          description: 'The array `branches`, oldest first. Each has `branch`, `user`, `age_seconds`, `idle_seconds`, and its `bytes` on disk'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such database}
+        '404': {description: 'With the code `NO_DATABASE`: there is no such database'}
         '429': {$ref: '#/components/responses/Slowed'}
-        '501': {description: rq-store is of an older version}
+        '501': {description: '`rq-store` must be upgraded first'}
         '503': {$ref: '#/components/responses/Unavailable'}
     post:
       operationId: makeBranch
-      summary: Make a copy to write to, at this node
+      summary: 'Create a branch, a writable copy of the database, on this node'
+      tags: [Branches]
       security: [{basic: [branch]}, {token: [branch]}]
       parameters:
         - {$ref: '#/components/parameters/as_of'}
         - {$ref: '#/components/parameters/level'}
       responses:
         '200':
-          description: Its id, and the state that it begins with
+          description: 'The ID in `branch`, and the starting state in `as_of`'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410': {description: This node does not have that past state}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
@@ -1690,20 +1875,22 @@ paths:
   /db/branches/{id}/changes:
     get:
       operationId: readBranchChanges
-      summary: The changes of rows of a branch
+      summary: List a branch's row changes
+      tags: [Branches]
+      description: 'The format is that of [`/db/changes`](changes.md). The `index` field numbers the branch''s writes from 1.'
       security: [{basic: [branch]}, {token: [branch]}]
       parameters:
         - {$ref: '#/components/parameters/branch_id'}
         - {$ref: '#/components/parameters/tables'}
       responses:
         '200':
-          description: One JSON object a line
+          description: One JSON object per line
           content:
             application/x-ndjson: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410': {description: The branch has more changes than it keeps}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
@@ -1712,22 +1899,23 @@ paths:
   /db/branches/{id}/apply:
     post:
       operationId: applyBranch
-      summary: Make the changes of a branch in the database
+      summary: Apply a branch's changes to the database
+      tags: [Branches]
       security: [{basic: [branch, load]}, {token: [branch, load]}]
       parameters:
         - {$ref: '#/components/parameters/branch_id'}
-        - {$ref: '#/components/parameters/undo_to'}
+        - {$ref: '#/components/parameters/apply_to'}
         - {$ref: '#/components/parameters/strict'}
       responses:
         '200':
-          description: How many changes were made, or why none was
+          description: 'The number of applied changes, or why none was applied'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '404': {$ref: '#/components/responses/NotFound'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1735,19 +1923,20 @@ paths:
   /db/branches/{id}:
     delete:
       operationId: deleteBranch
-      summary: Throw a branch away
+      summary: Discard a branch
+      tags: [Branches]
       security: [{basic: [branch]}, {token: [branch]}]
       parameters:
         - {$ref: '#/components/parameters/branch_id'}
       responses:
         '200':
-          description: It is gone
+          description: The branch was discarded
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '503': {$ref: '#/components/responses/Unavailable'}
@@ -1755,7 +1944,9 @@ paths:
   /db/undo:
     get:
       operationId: lookAtChanges
-      summary: Show which requests have changed most rows, and what would be taken back
+      summary: 'Preview an undo, and list the requests that changed the most rows'
+      tags: [History and undo]
+      description: 'If the `from` time precedes the oldest retained change, the `GET` response has `"incomplete":true`. The `oldest_timestamp` field gives the oldest change''s time, in milliseconds.'
       security: [{basic: [query, past]}, {token: [query, past]}]
       parameters:
         - {$ref: '#/components/parameters/undo_from'}
@@ -1764,18 +1955,39 @@ paths:
         - {$ref: '#/components/parameters/tables'}
       responses:
         '200':
-          description: Changes of rows by table, and the largest requests
+          description: 'The row changes by table, and the largest requests'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
-        '410': {description: This node does not have these changes any more}
+        '404': {description: History is off}
+        '410': {description: This node no longer has the row changes of these requests}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
     post:
       operationId: takeBackChanges
-      summary: Take back what these requests have changed
+      summary: Revert the row changes of a range of requests
+      tags: [History and undo]
+      description: |
+        ```sh
+        curl 'localhost:4001/db/undo?from=-10m'                         # the largest requests, and all changes by table
+        curl 'localhost:4001/db/undo?from=4711'                         # one request
+        curl -XPOST 'localhost:4001/db/undo?from=4711&to=4715&tables=orders'
+        # {"results":[{"rows_affected":999997},{"columns":["table","row","why"],"types":["text","text","text"],"values":[["orders","17","another row has its key now"]]}]}
+        ```
+
+        In `tables`, you can give the old or the new name of a renamed table.
+
+        The second element of `results` lists the skipped rows. The `row` column identifies each row with SQL literals, such as the key `17` above. Long values are shortened. If a whole table was skipped, `row` is `null`. `rows_affected` doesn't count rows of virtual tables; if only those were reverted, the response has `"virtual_only":true`.
+
+        If the undo [leaves out anything else](undo.md#what-an-undo-leaves-out), the response has an `omitted` array. Each entry has `kind`, `name`, `why` and, if known, the `index` of the first request that made the change. After 100 entries of one kind, an entry whose `name` is `null` stands for the rest. The `GET` response has `omitted` too, but without columns, virtual tables and `autoincrement`; it lists schema changes in `schema`.
+
+        `POST /db/undo` reverts only rows. To restore a table that request 4711 dropped:
+
+        1. Dump the table with `GET /db/backup?fmt=sql&only&tables=orders&as_of=4710`.
+        2. Check that the response header `X-Rq-Index` is 4710. With a lower index, the dump may lack changes.
+        3. Send the dump to `POST /db/load`.
+        4. Send `POST /db/undo?from=4711`, which removes and lists the rows that have [lost their parent](undo.md#migrations). `GET /db/undo` doesn't show them.
       security: [{basic: [load, past]}, {token: [load, past]}]
       parameters:
         - {$ref: '#/components/parameters/undo_from'}
@@ -1785,23 +1997,25 @@ paths:
         - {$ref: '#/components/parameters/Idempotency-Key'}
       responses:
         '200':
-          description: How many changes were taken back, and which rows stayed
+          description: 'The number of reverted changes, and the skipped rows. If `results` has an `error`, nothing was reverted'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Results'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
-        '410': {description: This node does not have these changes any more}
+        '404': {description: History is off}
+        '409': {description: 'A SQLite file was loaded during or after the selected requests, or later writes changed too many of the affected rows'}
+        '410': {description: This node no longer has the row changes of these requests}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
-        '503': {$ref: '#/components/responses/Unavailable'}
-        '504': {$ref: '#/components/responses/TimedOut'}
+        '503': {description: 'Nothing was reverted, and you can retry. Possible causes are a concurrent write or migration, a running load, or a node that must be upgraded first (`UPGRADE_PENDING`)'}
+        '504': {description: The outcome is unknown. It is safe to repeat the undo}
+        '507': {description: 'Nothing was reverted, because of the database''s [size limit](databases.md#size-limits)'}
   /db/sql:
     get:
       operationId: explainByUrl
-      summary: Return the SQL of the URL as it would run
+      summary: Echo the SQL in the URL without running it
+      tags: [SQL]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/q'}
@@ -1817,7 +2031,8 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
     post:
       operationId: explain
-      summary: Return the SQL as it would run
+      summary: Echo the SQL without running it
+      tags: [SQL]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -1838,7 +2053,18 @@ paths:
   /db/load:
     post:
       operationId: load
-      summary: Load a SQLite file, SQL, CSV or JSON of any size
+      summary: 'Load a SQLite file, SQL, CSV or JSON of any size'
+      tags: [Loads and backups]
+      description: |
+        The load is atomic, and the format is detected from the content. See [loading a file](import-export.md#load-over-http).
+
+        | status | meaning |
+        |---|---|
+        | 200 with an `error` in `results` | A statement failed. Nothing was loaded |
+        | 400 `nothing was loaded: …` | The file is corrupt, truncated or of an unsupported format |
+        | 503 | Nothing was loaded. Possible causes: another load is running, this load was aborted, there is no leader, or a node [lacks disk space](reference/limits.md#loads-backups-changes-and-history) |
+        | 504 | The file may or may not have been loaded. You can safely resend a SQLite file. For other formats, first check whether the data was loaded |
+        | 500 `committed at index N, …` | The file was loaded, but the result was lost. Don't resend the file |
       security: [{basic: [load]}, {token: [load]}]
       parameters:
         - {$ref: '#/components/parameters/encoding'}
@@ -1851,6 +2077,7 @@ paths:
         - {$ref: '#/components/parameters/null'}
         - {$ref: '#/components/parameters/on-error'}
         - {$ref: '#/components/parameters/ask'}
+        - {$ref: '#/components/parameters/load_force'}
         - {$ref: '#/components/parameters/preview'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/timings'}
@@ -1880,7 +2107,8 @@ paths:
         '504': {$ref: '#/components/responses/TimedOut'}
     put:
       operationId: loadByPut
-      summary: The same as POST
+      summary: 'Load a file, as `POST /db/load` does'
+      tags: [Loads and backups]
       security: [{basic: [load]}, {token: [load]}]
       parameters:
         - {$ref: '#/components/parameters/encoding'}
@@ -1893,6 +2121,7 @@ paths:
         - {$ref: '#/components/parameters/null'}
         - {$ref: '#/components/parameters/on-error'}
         - {$ref: '#/components/parameters/ask'}
+        - {$ref: '#/components/parameters/load_force'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/timings'}
         - {$ref: '#/components/parameters/Idempotency-Key'}
@@ -1918,7 +2147,9 @@ paths:
   /backup:
     get:
       operationId: backupAll
-      summary: Copy all databases and their settings, as a tar archive
+      summary: Download all databases and their settings as a tar archive
+      tags: [Loads and backups]
+      description: 'After a crash, a node may be unable to make an archive until it has a leader; back up its databases separately.'
       security: [{basic: [backup]}, {token: [backup]}]
       parameters:
         - {$ref: '#/components/parameters/vacuum'}
@@ -1944,7 +2175,21 @@ paths:
   /db/backup:
     get:
       operationId: backup
-      summary: Copy the database
+      summary: Download a backup of the database
+      tags: [Loads and backups]
+      description: |
+        The backup is a consistent snapshot that includes every write acknowledged before the request. With the `noleader` parameter, the node doesn't contact the leader, so the backup may lack recent writes.
+
+        | parameter | body |
+        |---|---|
+        | none | SQLite file in WAL mode |
+        | `fmt=delete` | SQLite file in rollback journal mode |
+        | `vacuum` | vacuumed SQLite file in rollback journal mode. Can't be combined with `fmt` |
+        | `fmt=sql` | SQL like SQLite's `.dump`, with `user_version` and `application_id`. Also served at sqld's `/dump`. `preserve_row_ids=true` keeps hidden rowids |
+        | `fmt=sql&tables=a,b` | the listed tables, their indexes and triggers, and all views. Add the `only` parameter to omit views that you didn't list |
+        | `compress` | the chosen format, compressed with gzip |
+
+        See [backups](import-export.md#export-a-database).
       security: [{basic: [backup]}, {token: [backup]}]
       parameters:
         - {$ref: '#/components/parameters/backup_format'}
@@ -1960,14 +2205,14 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: The file. `X-Rq-Index` names the entry of the log that it shows. Without its last chunk it is no backup
+          description: 'The file, as of the log entry in `X-Rq-Index`. Without its last chunk, it is incomplete'
           content:
             application/octet-stream: {}
             application/sql: {}
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '410': {description: This node does not have that past state}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
@@ -1977,8 +2222,9 @@ paths:
   /db/pages:
     post:
       operationId: pages
-      summary: Pages that a mirror lacks, or has otherwise
-      description: What `rqctl mirror` asks. `common/database/page_stream.h` describes body and answer
+      summary: Fetch the database pages that a mirror needs
+      tags: [Loads and backups]
+      description: '[`rqctl mirror`](read-locally.md) uses this endpoint. `common/database/page_stream.h` describes the request and the response.'
       security: [{basic: [backup]}, {token: [backup]}]
       parameters:
         - {$ref: '#/components/parameters/min_index'}
@@ -1992,7 +2238,7 @@ paths:
           content:
             application/octet-stream: {}
         '204':
-          description: The database hasn't come to `min_index` in time
+          description: The database did not reach `min_index` in time
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2004,7 +2250,8 @@ paths:
   /boot:
     post:
       operationId: boot
-      summary: Load a SQLite file into the only node of a cluster
+      summary: Load a SQLite file into a single-node cluster
+      tags: [Loads and backups]
       security: [{basic: [load]}, {token: [load]}]
       parameters:
         - {$ref: '#/components/parameters/Idempotency-Key'}
@@ -2012,7 +2259,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/File'}
       responses:
         '200':
-          description: It is the database now
+          description: The file has replaced the database
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
@@ -2026,7 +2273,8 @@ paths:
         '504': {$ref: '#/components/responses/TimedOut'}
     put:
       operationId: bootByPut
-      summary: The same as POST
+      summary: 'Load a SQLite file, as `POST /boot` does'
+      tags: [Loads and backups]
       security: [{basic: [load]}, {token: [load]}]
       parameters:
         - {$ref: '#/components/parameters/Idempotency-Key'}
@@ -2034,7 +2282,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/File'}
       responses:
         '200':
-          description: It is the database now
+          description: The file has replaced the database
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
@@ -2049,13 +2297,45 @@ paths:
   /db/stats:
     get:
       operationId: statementCosts
-      summary: Show a database's statement statistics, slow statements and users at this node
+      summary: 'Show a database''s statement statistics, slow statements and users at this node'
+      tags: [Monitoring]
+      description: |
+        ```
+        $ curl 'http://localhost:4001/db/stats?pretty'
+        {
+            "database": "default",
+            "since": "2026-12-21T20:23:11Z",
+            "statements": [
+                {
+                    "sql": "SELECT * FROM orders WHERE customer IN (?, ...)",
+                    "writes": false,
+                    "calls": 3120,
+                    "errors": 0,
+                    "rows": 41733,
+                    "seconds": 12.81,
+                    "max_seconds": 0.094
+                }
+            ],
+            "slow": [],
+            "users": [
+                {"user": "checkout", "requests": 3120, "statements": 3120, "errors": 0, "seconds": 13.4}
+            ]
+        }
+        ```
+
+        - Statements are grouped if they differ only in literal values or list lengths. The statistics never include values.
+        - A database keeps its 500 most expensive groups. The rest is summed up in the group `(others)`. If all databases together have more than 10,000 groups that are not in use, those with the most groups give some up.
+        - The `rows` field counts returned or changed rows. The `seconds` field excludes time spent waiting for the client.
+        - Statistics are per node. Every node counts every replicated write. Reads, uncommitted statements and statements on a branch are counted only on the node that serves them. Statements inside a load aren't counted.
+        - A transaction's statements run twice on the node that serves it: when they are sent, and at commit. Both runs add to `seconds`, but only one adds to `calls`.
+        - `slow` lists the database's last 50 statements that exceeded `-slow-statement`, newest first, with their `user`. `waited_seconds` is the time spent waiting outside SQLite, for example for a free thread.
+        - `users` has the [database's metrics](reference/metrics.md#each-database) for its first 32 users. The entry whose `user` is `null` has the other users, anonymous clients, and the time of queued writes.
       security: [{basic: [status]}, {token: [status]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
       responses:
         '200':
-          description: The figures
+          description: 'The [statistics](monitoring.md#slow-queries)'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2065,11 +2345,12 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
     delete:
       operationId: forgetStatementCosts
-      summary: Begin these figures anew
+      summary: Reset the statement statistics
+      tags: [Monitoring]
       security: [{basic: [all]}, {token: [all]}]
       responses:
         '204':
-          description: They are forgotten
+          description: The statistics were reset
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
@@ -2083,6 +2364,7 @@ paths:
     get:
       operationId: nodes
       summary: List the members
+      tags: [Nodes and leader]
       description: A user with any grant needs no permission, and gets no `lag` or `error`.
       security: [{basic: [status]}, {token: [status]}]
       parameters:
@@ -2092,7 +2374,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: An object by node id, or with `ver=2` a list
+          description: 'The voters, keyed by ID. With `ver=2`, they are an array in the `nodes` field'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Nodes'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2103,7 +2385,9 @@ paths:
   /leader:
     get:
       operationId: leader
-      summary: Say who leads
+      summary: Show the leader
+      tags: [Nodes and leader]
+      description: The status is 503 if there is no leader.
       security: [{basic: [leader-ops]}, {token: [leader-ops]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -2118,7 +2402,16 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
     post:
       operationId: stepDown
-      summary: Hand leadership over
+      summary: Transfer leadership
+      tags: [Nodes and leader]
+      description: |
+        If `POST /leader` has no body, the leader chooses its successor. To name the successor, send its ID in a JSON body. The `Content-Type` header must be exactly as shown:
+
+        ```bash
+        curl -XPOST 'localhost:4001/leader?wait' -H 'Content-Type: application/json' -d '{"id": "n2"}'
+        ```
+
+        After 500 or 503, nothing changed. After 504, check `GET /leader`.
       security: [{basic: [leader-ops]}, {token: [leader-ops]}]
       parameters:
         - {$ref: '#/components/parameters/wait'}
@@ -2127,7 +2420,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/OptionalNodeId'}
       responses:
         '200':
-          description: 'The handover has begun; with `wait`: another node leads'
+          description: 'The transfer has started or, with `wait`, finished'
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
@@ -2144,6 +2437,13 @@ paths:
     delete:
       operationId: remove
       summary: Remove a member
+      tags: [Nodes and leader]
+      description: |
+        ```bash
+        curl -XDELETE localhost:4001/remove -d '{"id": "n3"}'       # the body may have no other key
+        ```
+
+        Status 500 means that the removal was rejected, for example because quorum would be lost. After 503, nothing changed. After 504, check `GET /nodes`.
       security: [{basic: [remove]}, {token: [remove]}]
       parameters:
         - {$ref: '#/components/parameters/redirect'}
@@ -2151,7 +2451,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/NodeId'}
       responses:
         '200':
-          description: It has left the cluster, or wasn't a member
+          description: 'The node was removed, or wasn''t a member'
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
@@ -2168,6 +2468,13 @@ paths:
     post:
       operationId: promote
       summary: Make a read replica a voter
+      tags: [Nodes and leader]
+      description: |
+        ```bash
+        curl -XPOST localhost:4001/promote -d '{"id": "n4"}'
+        ```
+
+        After 504, the replica will become a voter once it has caught up. After 500 (promotion rejected) or 503, nothing changed.
       security: [{basic: [promote]}, {token: [promote]}]
       parameters:
         - {$ref: '#/components/parameters/redirect'}
@@ -2175,7 +2482,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/NodeId'}
       responses:
         '200':
-          description: It is a voter
+          description: The node is a voter
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
@@ -2192,6 +2499,8 @@ paths:
     post:
       operationId: demote
       summary: Make a voter a read replica
+      tags: [Nodes and leader]
+      description: 'After 404 or 409 (rejected), nothing changed. After 504, check `GET /nodes`.'
       security: [{basic: [demote]}, {token: [demote]}]
       parameters:
         - {$ref: '#/components/parameters/redirect'}
@@ -2199,14 +2508,14 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/NodeId'}
       responses:
         '200':
-          description: It is a read replica
+          description: The node is a read replica
         '301': {$ref: '#/components/responses/Moved'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {description: The cluster has no such node}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says why'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -2217,11 +2526,12 @@ paths:
   /drain:
     get:
       operationId: drainState
-      summary: Say whether the node can be stopped
+      summary: Show the progress of draining
+      tags: [Nodes and leader]
       security: [{basic: [leader-ops]}, {token: [leader-ops]}]
       responses:
         '200':
-          description: How far it is
+          description: The progress of draining
           content:
             application/json: {schema: {$ref: '#/components/schemas/Drain'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2230,11 +2540,24 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
     post:
       operationId: drain
-      summary: Take work away from the node
+      summary: Drain the node before a shutdown
+      tags: [Nodes and leader]
+      description: |
+        To shut down a node without failing requests, first send it `POST /drain`:
+
+        1. The node transfers leadership, returns 503 from `/readyz`, and closes each connection after its next response.
+        2. After 10 s, the node rejects new data requests with 503. Open transactions continue.
+        3. The node closes WebSockets and change streams, so that their clients reconnect.
+
+        `GET /drain` shows progress; stop the node once `drained` is true. `DELETE /drain` or a restart cancels draining.
+
+        ```json
+        {"draining":true,"leader":false,"requests":0,"transactions":0,"drained":true}
+        ```
       security: [{basic: [leader-ops]}, {token: [leader-ops]}]
       responses:
         '200':
-          description: How far it is
+          description: The progress of draining
           content:
             application/json: {schema: {$ref: '#/components/schemas/Drain'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2247,11 +2570,12 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
     delete:
       operationId: undrain
-      summary: Give the node work again
+      summary: Cancel draining
+      tags: [Nodes and leader]
       security: [{basic: [leader-ops]}, {token: [leader-ops]}]
       responses:
         '200':
-          description: How far it is
+          description: The progress of draining
           content:
             application/json: {schema: {$ref: '#/components/schemas/Drain'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2265,13 +2589,22 @@ paths:
   /consistency:
     get:
       operationId: comparison
-      summary: Say what the last comparison of all nodes' databases has found
+      summary: Show the result of the last consistency check that this node started
+      tags: [Nodes and leader]
+      description: |
+        The result also has these fields:
+
+        | key | meaning |
+        |---|---|
+        | `majority`, in an entry of `differences` | Whether a majority of nodes agree. If false, `nodes` lists the nodes outside the largest group with identical data |
+        | `more_differences` | Number of differing tables beyond the first 100 |
+        | `unread` | Number of database chunks that the responding node couldn't read |
       security: [{basic: [status]}, {token: [status]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
       responses:
         '200':
-          description: What it has found
+          description: The state and result of the check
           content:
             application/json: {schema: {$ref: '#/components/schemas/Comparison'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2280,13 +2613,15 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
     post:
       operationId: compare
-      summary: Compare the databases of all nodes
+      summary: Start a consistency check
+      tags: [Nodes and leader]
+      description: 'The check compares the rows on all nodes at the same log index. Writes continue during the check. A node that differs from a majority is [repaired automatically](troubleshooting.md#when-nodes-differ). `GET /consistency` on the same node returns the result.'
       security: [{basic: [status, snapshot]}, {token: [status, snapshot]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
       responses:
         '200':
-          description: It has begun
+          description: The check has started
           content:
             application/json: {schema: {$ref: '#/components/schemas/Comparison'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2301,7 +2636,24 @@ paths:
   /readyz:
     get:
       operationId: ready
-      summary: Say whether the node serves reads and writes
+      summary: Check whether the node is ready to serve reads and writes
+      tags: [Readiness]
+      description: |
+        `GET /readyz` returns 200 if all checks pass, otherwise 503. The body lists the checks up to the first failure. Rely on the status code, because even failed checks start with `[+]`, as in rqlite.
+
+        | line | passes if | on failure |
+        |---|---|---|
+        | `[+]node ok` | the gateway responds. With the `noleader` parameter, this is the only check | – |
+        | `[+]leader ok` | the node knows a leader | `[+]leader does not exist` |
+        | `[+]store ok` | the database matches the Raft log, and the node isn't draining. A node that is joining as a voter must also have become a voter | `[+]store not ready` |
+        | `[+]db ok` | a `weak` read succeeds within `timeout` (default: 5 s) | `[+]db not ok: …` |
+        | `[+]sync ok`, only with the `sync` parameter | the node has applied everything committed before the request | `[+]sync …` |
+
+        A node stays ready during a long write, even if [queries time out](http-api.md#reads-and-consistency-levels) waiting for that write. A node stops being ready if it lags behind another node for 10 s, or if applying writes fails or hangs for 5 s.
+
+        `/databases/NAME/readyz` applies these rules to one [named database](databases.md), and needs the same permission. Plain `/readyz` also fails while the node catches up with a named database, and `sync` waits for their acknowledged writes. A long write or damage in a named database doesn't make it fail.
+
+        Use `/readyz` as a [load balancer's](proxy.md#load-balancers) health check. With authentication, send credentials, or grant the `ready` permission to everyone (user `*`).
       security: [{basic: [ready]}, {token: [ready]}]
       parameters:
         - {$ref: '#/components/parameters/sync'}
@@ -2309,7 +2661,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: It does
+          description: The check passed
           content:
             text/plain: {}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2318,7 +2670,8 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
     head:
       operationId: readyHead
-      summary: The same, without the lines
+      summary: 'The same as GET, without a body'
+      tags: [Readiness]
       security: [{basic: [ready]}, {token: [ready]}]
       parameters:
         - {$ref: '#/components/parameters/sync'}
@@ -2326,7 +2679,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
-          description: It does
+          description: The check passed
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -2334,7 +2687,8 @@ paths:
   /status:
     get:
       operationId: status
-      summary: Describe the node
+      summary: Show the node's state and alarms
+      tags: [Monitoring]
       description: A user with any grant needs no permission, and gets only the version and the leader, marked as `reduced`.
       security: [{basic: [status]}, {token: [status]}]
       parameters:
@@ -2351,11 +2705,12 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
     head:
       operationId: statusHead
-      summary: The same, without the document
+      summary: 'The same as GET, without a body'
+      tags: [Monitoring]
       security: [{basic: [status]}, {token: [status]}]
       responses:
         '200':
-          description: The node answers
+          description: The node responds
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -2363,7 +2718,8 @@ paths:
   /debug/vars:
     get:
       operationId: counters
-      summary: Tell counters, by rqlite's names
+      summary: 'Show counters, under rqlite''s names'
+      tags: [Monitoring]
       security: [{basic: [status]}, {token: [status]}]
       parameters:
         - {$ref: '#/components/parameters/key'}
@@ -2379,11 +2735,12 @@ paths:
   /metrics:
     get:
       operationId: metrics
-      summary: Tell figures for Prometheus
+      summary: Return the node's Prometheus metrics
+      tags: [Monitoring]
       security: [{basic: [status]}, {token: [status]}]
       responses:
         '200':
-          description: Text of Prometheus, or OpenMetrics if the client accepts that
+          description: 'The [metrics](reference/metrics.md) in Prometheus text format, or in OpenMetrics if the client accepts that'
           content:
             text/plain: {}
             application/openmetrics-text: {}
@@ -2394,16 +2751,17 @@ paths:
   /snapshot:
     post:
       operationId: snapshot
-      summary: Write a checkpoint of what the node has applied
+      summary: Checkpoint the database
+      tags: [Nodes and leader]
       security: [{basic: [snapshot]}, {token: [snapshot]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/trailing_logs'}
       responses:
         '200':
-          description: It is durable
+          description: The checkpoint is on disk
         '204':
-          description: There was nothing new
+          description: Nothing has changed since the last checkpoint
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
@@ -2417,7 +2775,9 @@ paths:
   /clock/reset:
     post:
       operationId: resetClock
-      summary: Set the cluster's clock to the leader's time, also backward
+      summary: 'Set the cluster''s clock to the leader''s time, even if that is earlier'
+      tags: [Nodes and leader]
+      description: 'See [clocks](clocks.md).'
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -2430,7 +2790,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Some member runs a version before 0.6'}
+        '409': {description: A member must be upgraded first}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -2440,7 +2800,8 @@ paths:
   /clock/confirm:
     post:
       operationId: confirmClock
-      summary: Let the jumps of the cluster's clock count as time that has passed
+      summary: Accept the jumps of the cluster's clock as elapsed time
+      tags: [Nodes and leader]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
@@ -2453,7 +2814,7 @@ paths:
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Some member runs a version before 0.6'}
+        '409': {description: A member must be upgraded first}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -2463,11 +2824,12 @@ paths:
   /reap:
     post:
       operationId: reap
-      summary: 'Nothing: a node never has more than one snapshot'
+      summary: Do nothing. This endpoint exists for rqlite's tools
+      tags: [Nodes and leader]
       security: [{basic: [snapshot]}, {token: [snapshot]}]
       responses:
         '200':
-          description: Zeros
+          description: Counts that are always 0
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2481,7 +2843,22 @@ paths:
   /requests:
     get:
       operationId: requests
-      summary: List the node's requests and WebSockets, with their databases and users
+      summary: 'List the node''s requests and WebSockets, with their databases and users'
+      tags: [Requests in progress]
+      description: |
+        `GET /requests` lists this node's active requests, of all databases. A field is omitted if it doesn't apply.
+
+        | field | meaning |
+        |---|---|
+        | `id`, `path`, `seconds` | its ID, its endpoint and its age |
+        | `database`, `branch` | what it uses |
+        | `user`, `token_id`, `client`, `request_id` | who sent it, from which address, and its `X-Request-Id` |
+        | `state` | `receiving`, `waiting`, `running` or `answering`; for a WebSocket, `connected` |
+        | `sql`, `statements`, `writes` | the beginning of its SQL, its number of statements so far, and whether it goes through the Raft log. A change stream or a load has no `sql`: its `path` identifies it |
+        | `streams` | for a WebSocket, its number of streams |
+        | `socket` | for a request on a WebSocket, that socket's `id` |
+
+        The list has at most 1,000 entries, which the databases share equally. `omitted` is the number of further requests. Behind `rq-proxy`, a WebSocket's requests appear as HTTP requests, and the socket itself isn't listed.
       security: [{basic: [all]}, {token: [all]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -2499,17 +2876,19 @@ paths:
       - {$ref: '#/components/parameters/path_id'}
     delete:
       operationId: endRequest
-      summary: Cancel a request, or close a WebSocket
+      summary: 'Cancel a request, or close a WebSocket'
+      tags: [Requests in progress]
+      description: '`DELETE /requests/ID` cancels a transaction, a query, a load, a download, a change stream, or a write that waits for the write lock. The request fails with the code `CANCELED`, and status 500 if its response hasn''t begun. A WebSocket is closed, and its transactions are rolled back. `DELETE` returns 409 for a write that may already be in the Raft log.'
       security: [{basic: [all]}, {token: [all]}]
       responses:
         '200':
-          description: It ends
+          description: The request is being cancelled
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'Nothing was done: the text says what stands against it'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '429': {$ref: '#/components/responses/Slowed'}
@@ -2517,7 +2896,8 @@ paths:
   /licenses:
     get:
       operationId: licenses
-      summary: Show the libraries in rq, and their licences
+      summary: Show the licenses of third-party libraries
+      tags: [Monitoring]
       security: [{basic: [status]}, {token: [status]}]
       responses:
         '200':
@@ -2531,64 +2911,71 @@ paths:
   /v2:
     get:
       operationId: hrana2
-      summary: Say that the node speaks Hrana 2
+      summary: Check for support of Hrana 2
+      tags: [Hrana]
       security: []
       responses:
         '200':
-          description: It does
+          description: The check passed
           content:
             text/plain: {}
         '400': {$ref: '#/components/responses/BadRequest'}
     head:
       operationId: hrana2Head
-      summary: The same, without a text
+      summary: 'The same as GET, without a body'
+      tags: [Hrana]
       security: []
       responses:
         '200':
-          description: It does
+          description: The check passed
         '400': {$ref: '#/components/responses/BadRequest'}
   /v3:
     get:
       operationId: hrana3
-      summary: Say that the node speaks Hrana 3
+      summary: Check for support of Hrana 3
+      tags: [Hrana]
       security: []
       responses:
         '200':
-          description: It does
+          description: The check passed
           content:
             text/plain: {}
         '400': {$ref: '#/components/responses/BadRequest'}
     head:
       operationId: hrana3Head
-      summary: The same, without a text
+      summary: 'The same as GET, without a body'
+      tags: [Hrana]
       security: []
       responses:
         '200':
-          description: It does
+          description: The check passed
         '400': {$ref: '#/components/responses/BadRequest'}
   /v3-protobuf:
     get:
       operationId: hrana3Protobuf
-      summary: Say that the node speaks Hrana 3 in Protobuf
+      summary: Check for support of Hrana 3 with Protobuf
+      tags: [Hrana]
       security: []
       responses:
         '200':
-          description: It does
+          description: The check passed
           content:
             text/plain: {}
         '400': {$ref: '#/components/responses/BadRequest'}
     head:
       operationId: hrana3ProtobufHead
-      summary: The same, without a text
+      summary: 'The same as GET, without a body'
+      tags: [Hrana]
       security: []
       responses:
         '200':
-          description: It does
+          description: The check passed
         '400': {$ref: '#/components/responses/BadRequest'}
   /v1/execute:
     post:
       operationId: hrana1Execute
-      summary: Run a statement of Hrana 1
+      summary: Run a Hrana 1 statement
+      tags: [Hrana]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -2599,13 +2986,13 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Hrana'}
       responses:
         '200':
-          description: The answers
+          description: The results
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2616,7 +3003,8 @@ paths:
   /v1/batch:
     post:
       operationId: hrana1Batch
-      summary: Run a batch of Hrana 1
+      summary: Run a Hrana 1 batch
+      tags: [Hrana]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -2627,13 +3015,13 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Hrana'}
       responses:
         '200':
-          description: The answers
+          description: The results
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2644,7 +3032,8 @@ paths:
   /v2/pipeline:
     post:
       operationId: hrana2Pipeline
-      summary: Run requests of a stream of Hrana 2
+      summary: Run requests on a Hrana 2 stream
+      tags: [Hrana]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -2655,13 +3044,13 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Hrana'}
       responses:
         '200':
-          description: The answers
+          description: The results
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2672,7 +3061,8 @@ paths:
   /v3/pipeline:
     post:
       operationId: hrana3Pipeline
-      summary: Run requests of a stream of Hrana 3
+      summary: Run requests on a Hrana 3 stream
+      tags: [Hrana]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -2683,13 +3073,13 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Hrana'}
       responses:
         '200':
-          description: The answers
+          description: The results
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2700,7 +3090,8 @@ paths:
   /v3/cursor:
     post:
       operationId: hrana3Cursor
-      summary: Run a batch of Hrana 3, answered by one JSON document a line
+      summary: 'Run a Hrana 3 batch, and return one JSON document per line'
+      tags: [Hrana]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -2711,13 +3102,13 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Hrana'}
       responses:
         '200':
-          description: The answers
+          description: The results
           content:
             application/json: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2728,7 +3119,8 @@ paths:
   /v3-protobuf/pipeline:
     post:
       operationId: hrana3ProtobufPipeline
-      summary: Run requests of a stream of Hrana 3 in Protobuf
+      summary: 'Run requests on a Hrana 3 stream, with Protobuf'
+      tags: [Hrana]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -2739,13 +3131,13 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Protobuf'}
       responses:
         '200':
-          description: The answers
+          description: The results
           content:
             application/x-protobuf: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2756,7 +3148,8 @@ paths:
   /v3-protobuf/cursor:
     post:
       operationId: hrana3ProtobufCursor
-      summary: Run a batch of Hrana 3 in Protobuf
+      summary: 'Run a Hrana 3 batch, with Protobuf'
+      tags: [Hrana]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -2767,13 +3160,13 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/Protobuf'}
       responses:
         '200':
-          description: The answers
+          description: The results
           content:
             application/x-protobuf: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2784,7 +3177,9 @@ paths:
   /v3/socket:
     get:
       operationId: hranaSocket
-      summary: Open a WebSocket of Hrana
+      summary: Open a Hrana WebSocket
+      tags: [Hrana]
+      description: The handshake needs no credentials. The client authenticates in Hrana's `hello` message.
       security: []
       responses:
         '101':
@@ -2795,6 +3190,7 @@ paths:
     get:
       operationId: consoleRights
       summary: Show the rights of the user who is logged in to the web console
+      tags: [Console]
       security: [{basic: [ui]}, {token: [ui]}]
       responses:
         '200':
@@ -2806,6 +3202,7 @@ paths:
     get:
       operationId: console
       summary: Show the web console
+      tags: [Console]
       description: A user with any grant needs no permission.
       security: [{basic: [ui]}, {token: [ui]}]
       responses:
@@ -2815,42 +3212,46 @@ paths:
             text/html: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
     head:
       operationId: consoleHead
-      summary: The same, without the page
+      summary: 'The same as GET, without a body'
+      tags: [Console]
       security: [{basic: [ui]}, {token: [ui]}]
       responses:
         '200':
-          description: The page is there
+          description: The page exists
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
   /console:
     get:
       operationId: consoleMoved
-      summary: Lead to the web console
+      summary: Redirect to the web console
+      tags: [Console]
       security: []
       responses:
         '301':
-          description: To `console/` beside this path, also behind a path of a proxy
+          description: 'A relative redirect to `console/`, which also works under a proxy''s path prefix'
         '400': {$ref: '#/components/responses/BadRequest'}
   /:
     get:
       operationId: root
-      summary: Lead to the web console
+      summary: Redirect to the web console
+      tags: [Console]
       security: []
       responses:
         '302':
-          description: To `console/` beside this path, also behind a path of a proxy
+          description: 'A relative redirect to `console/`, which also works under a proxy''s path prefix'
         '400': {$ref: '#/components/responses/BadRequest'}
     post:
       operationId: beforeHrana
-      summary: Run statements by libSQL's older HTTP API
+      summary: Run statements with libSQL's legacy HTTP API
+      tags: [Legacy libSQL API]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/level'}
@@ -2867,7 +3268,7 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '403': {$ref: '#/components/responses/Foreign'}
-        '404': {description: There is no such thing, or not any more. Nothing was done}
+        '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
@@ -2878,11 +3279,12 @@ paths:
   /info:
     get:
       operationId: embeddedInfo
-      summary: Lead a client of libSQL that wants an embedded replica to /export/
+      summary: Direct a libSQL client that wants an embedded replica to `/export/`
+      tags: [Other libSQL endpoints]
       security: [{basic: [query]}, {token: [query]}]
       responses:
         '200':
-          description: What the client expects
+          description: The document that the client expects
           content:
             application/json: {schema: {type: object, properties: {current_generation: {type: integer}}}}
         '400': {$ref: '#/components/responses/BadRequest'}
@@ -2892,18 +3294,20 @@ paths:
   /export/:
     get:
       operationId: embeddedExport
-      summary: Say what to use in place of an embedded replica
+      summary: Explain what to use instead of an embedded replica
+      tags: [Other libSQL endpoints]
       security: [{basic: [query]}, {token: [query]}]
       responses:
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '429': {$ref: '#/components/responses/Slowed'}
-        '501': {description: There are no embedded replicas}
+        '501': {description: rq does not support embedded replicas}
         '503': {$ref: '#/components/responses/Unavailable'}
   /dump:
     get:
       operationId: dump
-      summary: The same as `/db/backup?fmt=sql`, for libSQL's tools
+      summary: 'Download the database as SQL, for libSQL''s tools. This is the same as `/db/backup?fmt=sql`'
+      tags: [Loads and backups]
       security: [{basic: [backup]}, {token: [backup]}]
       parameters:
         - {$ref: '#/components/parameters/preserve_row_ids'}
@@ -2921,7 +3325,8 @@ paths:
   /health:
     get:
       operationId: health
-      summary: Liveness, as in libSQL's server
+      summary: 'Check liveness, as in sqld. This needs no leader'
+      tags: [Readiness]
       security: []
       responses:
         '200':
@@ -2929,7 +3334,8 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
     head:
       operationId: healthHead
-      summary: Liveness, as in libSQL's server
+      summary: 'The same as GET, without a body'
+      tags: [Readiness]
       security: []
       responses:
         '200':
@@ -2938,7 +3344,8 @@ paths:
   /version:
     get:
       operationId: version
-      summary: Tell the version, as libSQL's server does
+      summary: 'Show the version, as sqld does'
+      tags: [Monitoring]
       security: []
       responses:
         '200':
@@ -2948,17 +3355,20 @@ paths:
         '400': {$ref: '#/components/responses/BadRequest'}
     head:
       operationId: versionHead
-      summary: The same, without the line
+      summary: 'The same as GET, without a body'
+      tags: [Monitoring]
       security: []
       responses:
         '200':
-          description: There is a version
+          description: The node responds
         '400': {$ref: '#/components/responses/BadRequest'}
 components:
   securitySchemes:
     basic: {type: http, scheme: basic}
-    token: {type: http, scheme: bearer, description: '`user:password` in base64'}
+    token: {type: http, scheme: bearer, description: 'A token, a JWT, or `user:password` in base64'}
   parameters:
+    load_force: {name: force, in: query, x-rq-extension: true, description: 'Loads into a [read-only database](databases.md#read-only-databases). Needs the permission `all`', schema: {type: boolean, const: true}}
+    apply_to: {name: to, in: query, description: 'Applies only the writes up to this `index` of the branch', schema: {type: string, pattern: '^[0-9]{1,18}$'}}
     preserve_row_ids:
       name: preserve_row_ids
       in: query
@@ -2977,149 +3387,155 @@ components:
     transaction:
       name: transaction
       in: query
-      description: All statements take effect, or none
+      description: 'Runs the request [atomically](sql.md#statements-and-transactions)'
       schema: {type: boolean, const: true}
     associative:
       name: associative
       in: query
-      description: Rows are objects
+      description: Returns rows as objects
       schema: {type: boolean, const: true}
     blob_array:
       name: blob_array
       in: query
-      description: A BLOB is an array of numbers, instead of base64
+      description: Returns BLOBs as arrays of numbers instead of base64
       schema: {type: boolean, const: true}
     session:
       name: session
       in: query
-      description: Goes on where the last request of this session ended. Empty for a new one, else the `session` of the last answer
+      x-rq-extension: true
+      description: 'Starts a [session](http-api.md#sessions) if empty. To continue one, pass the `session` of its last response'
       allowEmptyValue: true
       schema: {type: string}
     qualify_columns:
       name: qualify_columns
       in: query
-      description: Names columns with their table
+      description: 'Prefixes column names with the table, as in `t.id`'
       schema: {type: boolean, const: true}
     typed:
       name: typed
       in: query
-      description: Each value with its type, as it is stored
+      x-rq-extension: true
+      description: 'Returns [typed values](reference/http-api.md#typed-values), exactly as they are stored'
       schema: {type: boolean, const: true}
     raft_index:
       name: raft_index
       in: query
-      description: Adds the index in the log, if the request went through it
+      description: 'Adds the request''s Raft log index to the response, if it has one'
       schema: {type: boolean, const: true}
     token:
       name: token
       in: query
-      description: Adds `token`, for `min_index`
+      x-rq-extension: true
+      description: Adds a `token` to the response. Pass it as `min_index` to read your own writes
       schema: {type: boolean, const: true}
     level:
       name: level
       in: query
-      description: How current the read is
+      description: 'The [read consistency level](http-api.md#reads-and-consistency-levels)'
       schema: {type: string, enum: [none, weak, linearizable, strong, auto], default: weak}
     freshness:
       name: freshness
       in: query
-      description: 'With `level=none`: limit for the age of the data'
+      description: 'With `level=none`, the maximum time since the node last heard from the leader'
       schema: {$ref: '#/components/schemas/Duration'}
     freshness_strict:
       name: freshness_strict
       in: query
-      description: 'Needs `freshness`: all that was committed at the last contact with the leader must be there, too'
+      description: 'With `freshness`, the read also sees every write that was committed before the node last heard from the leader'
       schema: {type: boolean, const: true}
     linearizable_timeout:
       name: linearizable_timeout
       in: query
-      description: Time limit for confirming the leader
+      description: Time limit for a majority to confirm the leader
       schema: {$ref: '#/components/schemas/Duration'}
     min_index:
       name: min_index
       in: query
-      description: Waits until the node has applied this index, or this token
+      x-rq-extension: true
+      description: First waits until the node has applied the write with this `token` or `raft_index`. A token's epoch is checked too
       schema: {type: string, pattern: '^([0-9a-f]{16}\.)?[0-9]{1,18}$'}
     timeout:
       name: timeout
       in: query
-      description: Time limit for the whole request; 30s if it is missing
+      description: 'Time limit for the whole request. If it is absent or 0, the limit is 30 s. For backups, it limits the wait for the first byte, and in `/backup` for each database (default: one hour)'
       schema: {$ref: '#/components/schemas/Duration'}
     db_timeout:
       name: db_timeout
       in: query
-      description: Time limit for running a read, or for putting a write on its way
+      description: 'For a read, the time limit for executing the SQL; exceeding it returns the error `query timeout`. For a write, the time limit for submitting it to the Raft log'
       schema: {$ref: '#/components/schemas/Duration'}
     redirect:
       name: redirect
       in: query
-      description: Answers 301 to the leader instead of serving the request here
+      description: '[Redirects to the leader](reference/http-api.md#forwarding) instead of forwarding the request'
       schema: {type: boolean, const: true}
     retries:
       name: retries
       in: query
-      description: 'Checked, and without effect: a write is never sent twice'
+      description: 'Validated, but ignored: a node never sends a write twice'
       schema: {type: integer, minimum: 0, maximum: 1000}
     queue:
       name: queue
       in: query
-      description: Answers before the write is made
+      description: 'Responds as soon as the write is [queued](http-api.md#queued-writes)'
       schema: {type: boolean, const: true}
     wait:
       name: wait
       in: query
-      description: Waits until it is done
+      description: Responds only when the queued write or the leadership transfer has finished
       schema: {type: boolean, const: true}
     noleader:
       name: noleader
       in: query
-      description: Does without a leader
+      description: Serves the request even if there is no leader
       schema: {type: boolean, const: true}
     q:
       name: q
       in: query
-      description: The SQL
+      description: The SQL text
       required: true
       schema: {type: string, minLength: 1}
     format:
       name: fmt
       in: query
-      description: The rows of the only statement as a file
+      x-rq-extension: true
+      description: 'Returns the rows of a single statement [as a file](import-export.md#rows-as-csv-or-ndjson)'
       schema: {type: string, enum: [csv, ndjson, json]}
     for:
       name: for
       in: query
-      description: CSV that is safe to open in a spreadsheet
+      x-rq-extension: true
+      description: Makes CSV safe to open in a spreadsheet
       schema: {type: string, enum: [spreadsheet]}
     key:
       name: key
       in: query
-      description: 'Selects a part of the document: `a.b.c`'
+      description: 'Returns only part of the document, as in `key=store.raft.state`'
       schema: {type: string}
     ver:
       name: ver
       in: query
-      description: '2: a list instead of an object'
+      description: 'With `2`, returns an array instead of an object'
       schema: {type: string, enum: ['1', '2']}
     nonvoters:
       name: nonvoters
       in: query
-      description: Read replicas, too
+      description: Includes read replicas
       schema: {type: boolean, const: true}
     sync:
       name: sync
       in: query
-      description: Checks also that the node has applied all that a majority had committed
+      description: Also checks that the node has applied everything that was committed before the request
       schema: {type: boolean, const: true}
     trailing_logs:
       name: trailing_logs
       in: query
-      description: Checked, and without effect
+      description: 'Validated, but ignored'
       schema: {type: integer, minimum: 0, maximum: 1000000}
     encoding:
       name: encoding
       in: query
-      description: 'Encoding of the text; missing: UTF-8 or UTF-16. `bytes`: as it is'
+      description: 'The text encoding, such as `latin1` or any name from `iconv -l`. By default, UTF-8 or UTF-16 is detected. `bytes` loads the text unchanged'
       schema: {type: string, examples: [latin1]}
     table:
       name: table
@@ -3129,17 +3545,17 @@ components:
     separator:
       name: separator
       in: query
-      description: Of CSV
+      description: 'The CSV delimiter: `comma`, `semicolon`, `tab`, `pipe`, or any single character'
       schema: {type: string, examples: [comma, semicolon, tab, pipe]}
     header:
       name: header
       in: query
-      description: Whether the first line of CSV has the names of the columns
+      description: 'Whether the first line of CSV names the columns. With `no`, values are assigned by position, and a new table gets the columns `c1`, `c2` and so on'
       schema: {type: string, enum: ['yes', 'no']}
     decimal:
       name: decimal
       in: query
-      description: '`1.234,50` is 1234.5, or `1,234.50` is'
+      description: 'The decimal separator. `comma` reads `1.234,50` as 1234.5, and `point` reads `1,234.50` as 1234.5'
       schema: {type: string, enum: [comma, point]}
     numbers:
       name: numbers
@@ -3149,12 +3565,12 @@ components:
     escape:
       name: escape
       in: query
-      description: Whether a backslash in CSV changes the meaning of what follows it
+      description: Whether a backslash in CSV starts an escape sequence
       schema: {type: string, enum: [backslash, none]}
     'null':
       name: 'null'
       in: query
-      description: The word that stands for NULL in CSV
+      description: 'The word in CSV that is loaded as NULL. With an empty value, no word is'
       schema: {type: string, examples: ['NULL', NA]}
     ask:
       name: ask
@@ -3165,11 +3581,11 @@ components:
       name: preview
       in: query
       schema: {type: string, enum: [whole, part]}
-      description: Shows the first 20 rows of CSV or JSON as a load would store them, and stores nothing. part says that the body is only the beginning of the file
+      description: 'Returns the first 20 rows of CSV or JSON as a load would store them, and stores nothing. Use `part` if the body is only the start of the file'
     on-error:
       name: on-error
       in: query
-      description: Loads all rows without an error
+      description: 'Skips invalid rows. `results[1]` lists the first 100, each with its `line` and `error`'
       schema: {type: string, enum: [skip]}
     backup_format:
       name: fmt
@@ -3179,22 +3595,22 @@ components:
     only:
       name: only
       in: query
-      description: With `tables`, no views but those among them
+      description: 'With `tables`, omits the views that are not listed'
       schema: {type: boolean, const: true}
     vacuum:
       name: vacuum
       in: query
-      description: Not with `fmt`
+      description: Vacuums the copy. It cannot be combined with `fmt`
       schema: {type: boolean, const: true}
     compress:
       name: compress
       in: query
-      description: Packs the file with gzip
+      description: Compresses the file with gzip
       schema: {type: boolean, const: true}
     tables:
       name: tables
       in: query
-      description: Only these tables. Write a comma in a name as %2C
+      description: 'Includes only these tables, such as `users,orders`. Write a comma in a name as `%2C`, which is `%252C` in a URL'
       schema: {type: string, examples: ['users,orders']}
     databases:
       name: databases
@@ -3204,17 +3620,19 @@ components:
     from:
       name: from
       in: query
-      description: 'The first index, or INDEX.SEQUENCE; missing: from now on'
+      description: 'Where to start: an index, `INDEX.SEQUENCE`, or `0` for the oldest change that this node retains. By default, only new changes are sent'
       schema: {type: string, pattern: '^[0-9]{1,18}(\.[0-9]{1,9})?$'}
     as_of:
       name: as_of
       in: query
-      description: Read the database as it was. The index of a request, a time before now, or an RFC 3339 timestamp (UTC unless it has an offset). Needs the permission `past`, too. If the node has only an earlier state, a fork gets 410, and the field `as_of` of a query or a branch has `incomplete`
+      x-rq-extension: true
+      description: 'Uses a [past state](undo.md#querying-historical-data) of the database: a request''s log index, a relative time (`-10m`), or an RFC 3339 timestamp (UTC unless it has an offset). It also needs the permission `past`. If the node has only an earlier state, a fork gets 410, and the `as_of` field of a query or a branch has `incomplete`'
       schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
     branch:
       name: branch
       in: query
-      description: The request is for this branch. It needs the permission `branch` in place of `query` and `execute`
+      x-rq-extension: true
+      description: 'Runs the request on this [branch](reference/http-api.md#branches). It needs the permission `branch` instead of `query` and `execute`'
       schema: {type: string, format: uuid}
     branch_id:
       name: id
@@ -3224,67 +3642,72 @@ components:
     undo_from:
       name: from
       in: query
-      description: The index of a request, a time before now, or an RFC 3339 timestamp (UTC unless it has an offset). POST takes indexes only
+      description: 'The start of the range: a request''s log index, a relative time (`-10m`), or an RFC 3339 timestamp (UTC unless it has an offset). The default for `GET` is `-1h`. `POST` accepts only log indexes, so that it reverts exactly the requests that you previewed'
       schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
     strict:
       name: strict
       in: query
-      description: Revert everything or nothing
+      description: 'Makes all changes or none. A refusal has an `error` with the code `CONFLICT`, followed by the usual lists'
       schema: {type: boolean, const: true}
     undo_to:
       name: to
       in: query
-      description: 'Likewise. Missing: the same request, or until now'
+      description: 'The end of the range, in the same formats as `from`. If `from` is a log index, the default is that index. If `from` is a time, the default is now'
       schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
     once:
       name: once
       in: query
-      description: Ends when all that is there now was told
+      description: Ends the stream after the existing changes
       schema: {type: boolean, const: true}
     write:
       name: write
       in: query
-      description: The writes of others wait for this transaction from its beginning, as for `BEGIN IMMEDIATE`
+      x-rq-extension: true
+      description: 'Takes the [write lock](transactions.md#the-write-lock) immediately, as `BEGIN IMMEDIATE` does'
       schema: {type: boolean, const: true}
     concurrent:
       name: concurrent
       in: query
-      description: Begins a concurrent transaction, as `BEGIN CONCURRENT` does
+      x-rq-extension: true
+      description: 'Begins a [concurrent transaction](transactions.md#concurrent-transactions), as `BEGIN CONCURRENT` does'
       schema: {type: boolean, const: true}
     force:
       name: force
       in: query
+      x-rq-extension: true
       description: Accepts the nearest earlier state, or a restore that cannot be reversed
       schema: {type: boolean, const: true}
     exclusive:
       name: exclusive
       in: query
+      x-rq-extension: true
       description: Takes the write lock even in a database with the setting `concurrent`, as `BEGIN EXCLUSIVE` does
       schema: {type: boolean, const: true}
     row_ids_only:
       name: row_ids_only
       in: query
-      description: No values
+      description: Omits column values
       schema: {type: boolean, const: true}
     changes_format:
       name: fmt
       in: query
-      description: '`sse`: server-sent events'
+      description: 'The format of the stream. `sse` means server-sent events, the default for `Accept: text/event-stream`'
       schema: {type: string, enum: [ndjson, sse]}
     Idempotency-Key:
       name: Idempotency-Key
       in: header
-      description: A write with this key is done once, however often it is sent. A different request with the same key gets the first result and a warning; another user gets an error. The headers X-Rq-Deadline and X-Rq-Attempt keep a late copy of the request from writing
+      description: 'Makes the request [safe to retry](http-api.md#idempotency-keys): it is applied only once. A different request with the same key gets the first result and a warning; another user gets an error. The [deadline headers](reference/http-api.md#deadline-headers) prevent a late copy of the request from writing'
       schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[!-~]+$'}
     key_timeout:
       name: key_timeout
       in: query
-      description: How long the Idempotency-Key is remembered, at most a day
+      x-rq-extension: true
+      description: 'Lifetime of the `Idempotency-Key`, at most 24 hours'
       schema: {$ref: '#/components/schemas/Duration'}
     Last-Event-ID:
       name: Last-Event-ID
       in: header
-      description: The `id` of the last event that the client has
+      description: The `id` of the last event that the client received
       schema: {type: string, pattern: '^[0-9]{1,18}(\.[0-9]{1,9})?$'}
     path_database:
       name: database
@@ -3306,19 +3729,19 @@ components:
       name: session
       in: path
       required: true
-      description: The name that POST /session answered
+      description: The name that `POST /session` returned
       schema: {type: string, pattern: '^[0-9a-f]{32}$'}
     path_transaction:
       name: transaction
       in: path
       required: true
-      description: The name that its begin was answered with
+      description: The name that `POST /db/tx` returned
       schema: {type: string, pattern: '^[0-9a-f]{32}$'}
     path_id:
       name: id
       in: path
       required: true
-      description: As GET names it
+      description: The `id` in `GET /requests`
       schema: {type: string, pattern: '^[0-9]{1,18}$'}
   requestBodies:
     Statements:
@@ -3331,7 +3754,7 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Statements'}}
     File:
       required: true
-      description: A SQLite file, SQL, CSV or JSON, also packed with gzip or zstd
+      description: 'The file, optionally compressed with gzip or zstd'
       content:
         application/octet-stream: {}
     NodeId:
@@ -3339,7 +3762,7 @@ components:
       content:
         application/json: {schema: {$ref: '#/components/schemas/NodeId'}}
     OptionalNodeId:
-      description: Who is to lead; missing, somebody else
+      description: The new leader
       content:
         application/json: {schema: {$ref: '#/components/schemas/NodeId'}}
     BeforeHrana:
@@ -3358,50 +3781,52 @@ components:
                     - {type: object, required: [q], properties: {q: {type: string}, params: {anyOf: [{type: array}, {type: object}]}}}
     Hrana:
       required: true
-      description: As the protocol of libSQL says
+      description: A message as defined by the Hrana specification
       content:
         application/json: {schema: {$ref: '#/components/schemas/Document'}}
     Protobuf:
       required: true
-      description: As the protocol of libSQL says
+      description: A message as defined by the Hrana specification
       content:
         application/x-protobuf: {}
   responses:
+    NotFound: {description: 'The database, transaction, session, branch or other object does not exist, or has expired. Nothing was done'}
+    Conflict: {description: 'The request is not allowed in the current state, and nothing was done. The message says why'}
     Moved:
-      description: The leader's address, with the same path and query
+      description: 'With `redirect`: `Location` has the leader''s address, with the same path and query'
       headers:
         Location: {schema: {type: string}}
     BadRequest:
-      description: A parameter or the body is wrong, and nothing was done. The text says what
+      description: 'A parameter or the body is invalid, and nothing was done. The message says why'
     Denied:
       description: The credentials are missing or wrong. If the permission is missing, the body says which
       headers:
         X-Rq-Reason: {description: 'Why the credentials were refused, and the remedy', schema: {type: string}}
         Www-Authenticate: {schema: {type: string}}
     Foreign:
-      description: A web page of another site may not write here
-    AccessRefused: {description: 'One line of text, with its code in X-Rq-Error. 409 CONFLICT: the name exists, the role is in use, a limit is reached, or a node is not fit'}
+      description: 'The user lacks a privilege, or a web page of another origin tried to write'
+    AccessRefused: {description: 'An error of an access control endpoint is one line of text. 409 `CONFLICT` means that the name exists, the role is in use, a limit is reached, or a node does not meet the requirements'}
     NoDatabase:
-      description: There is no such database
+      description: 'With the code `NO_DATABASE`: there is no such database'
     Late:
-      description: The request did not arrive in time, or a queued write wasn't made in time
+      description: 'The request did not arrive in time, or the wait for a queued write timed out'
     TooLarge:
       description: The body is larger than `-max-body-size`
     BadEncoding:
-      description: '`Content-Encoding` is neither gzip nor missing'
+      description: The `Content-Encoding` is not supported. Use gzip or none
     Slowed:
       description: Too many wrong passwords. `Retry-After` says how long to wait
     Failed:
-      description: Refused, or the result is lost. The text says which
+      description: 'The request was rejected, or its result was lost. The message says which'
     Older:
-      description: A service of the node is of an older version. Nothing was done
+      description: One of the node's services must be upgraded first. Nothing was done
     Unavailable:
       description: Nothing was done. Try again, or ask another node
     TimedOut:
-      description: The time limit passed. Of a write nobody knows whether it happened; the text says so
+      description: The request timed out. The message says whether a write may have been applied
   schemas:
     ErrorCode:
-      description: See errors.md. A later version may add codes
+      description: 'An [error code](reference/errors.md). A later version may add codes'
       type: string
       enum: [
         SQLITE_ERROR, SQLITE_ERROR_MISSING_COLLSEQ, SQLITE_INTERNAL, SQLITE_PERM, SQLITE_ABORT, SQLITE_ABORT_ROLLBACK,
@@ -3419,9 +3844,60 @@ components:
         GONE, INVALID_REQUEST, KEY_OF_OTHER_USER, METHOD_NOT_ALLOWED, NOT_COMMITTED, NOT_FOUND, NO_TRANSACTION,
         READ_ONLY, REQUEST_TOO_LARGE, SESSION_EXPIRED, UNAUTHORIZED, UNSUPPORTED, WRITE_SKIPPED, WRONG_EPOCH, WRONG_NODE, INTERNAL,
         OUTCOME_UNKNOWN, ALREADY_APPLIED, RESULT_LOST, DEADLINE_PASSED, SUPERSEDED, SERVICE_CRASHED]
+      x-enumDescriptions:
+        QUERY_TIMEOUT: the query exceeded `db_timeout`
+        READ_MEMORY_EXCEEDED: a read exceeded the memory that `-max-read-memory` allows
+        RESULT_TOO_LARGE: the result exceeded `-max-answer-rows` or `-max-answer-size`
+        STEP_BUDGET_EXCEEDED: the write exceeded `-write-step-budget`
+        TRANSACTION_LEFT_OPEN: 'a `BEGIN` had no `COMMIT`, so the transaction was rolled back'
+        UNCLASSIFIED: an older version recorded the error without a code
+        WRITE_IN_QUERY: a write was sent to `/db/query`
+        DISK_FULL: the disk is full
+        LEADER_CHANGED: a failover dropped the request
+        LOAD_ABORTED: 'a load, undo or branch apply was interrupted and discarded'
+        NO_LEADER: no leader is known
+        OVERLOADED: 'a queue is full, or memory is low'
+        RATE_LIMITED: too many wrong passwords
+        STALE_READ: the node's data is older than the `freshness` parameter allows
+        STALE_RIGHTS: the user's privileges changed while the request was under way
+        STOPPING: the node is stopping or draining
+        TIMEOUT: the request timed out before it changed anything
+        TRANSACTION_CONFLICT: a serialization conflict; run the whole transaction again
+        UNAVAILABLE: a service of the node is down or not ready
+        UPGRADE_PENDING: a member or a service runs an older version
+        CANCELED: 'an administrator cancelled the request, or its session URL was deleted during a transaction'
+        CONFLICT: 'the request isn''t allowed in the current state; for example, a user or role already exists'
+        DATABASE_EXISTS: the name is taken
+        DATABASE_FULL: the database exceeds its size limit
+        FORBIDDEN: the user lacks a permission
+        GONE: this node no longer has the requested row changes or earlier database state
+        INVALID_REQUEST: 'a bad body, parameter or header'
+        KEY_OF_OTHER_USER: another user has used this idempotency key
+        METHOD_NOT_ALLOWED: the path doesn't support this HTTP method
+        NOT_COMMITTED: the transaction ended without a commit; run the whole transaction again
+        NOT_FOUND: 'no such path, database, branch, node, user, role, token or key'
+        NO_DATABASE: no such database
+        NO_OTHER_VOTER: no other node can take over leadership
+        NO_TRANSACTION: the transaction isn't open. A session that has lost its temporary tables may also get this code
+        READ_ONLY: 'a load, undo, restore or queued write was sent to a [read-only database](databases.md#read-only-databases). A statement gets `SQLITE_READONLY`'
+        REQUEST_TOO_LARGE: 'the request exceeds a [limit](reference/limits.md)'
+        SERVICE_CRASHED: 'a service was lost twice during this read, which may be the cause; check the node''s log'
+        SESSION_EXPIRED: the session or its temporary tables no longer exist
+        TOO_MANY_DATABASES: the database limit is reached; drop or purge a database
+        SUPERSEDED: 'a retry of this request has begun, so this attempt writes nothing more'
+        UNAUTHORIZED: credentials are missing or wrong
+        UNSUPPORTED: rq doesn't implement the feature
+        WRITE_SKIPPED: 'all nodes skipped this write as a [poison entry](troubleshooting.md#a-write-that-crashes-or-hangs-the-store)'
+        WRONG_EPOCH: 'the `min_index` token was issued before a [recovery from quorum loss](members.md#recovering-from-quorum-loss)'
+        WRONG_NODE: 'the request must go to the leader, or to the node that has its session or transaction'
+        DEADLINE_PASSED: 'a write with an idempotency key missed its [deadline](http-api.md#idempotency-keys); an earlier attempt may have been applied'
+        INTERNAL: an unexpected failure
+        OUTCOME_UNKNOWN: 'the request was sent or queued, and no result came in time'
+        ALREADY_APPLIED: an earlier attempt was already committed
+        RESULT_LOST: 'the write was committed, but its result is unavailable'
     Duration:
       type: string
-      description: As in Go
+      description: A duration in Go's syntax
       pattern: '^([0-9]{1,5}(ms|s|m)){1,3}$'
       examples: [1m30s, 250ms]
     Value:
@@ -3448,42 +3924,42 @@ components:
     Result:
       type: object
       properties:
-        error: {type: string, description: The statement failed}
+        error: {type: string, description: 'The message, if the statement failed'}
         code: {$ref: '#/components/schemas/ErrorCode'}
-        extended_code: {$ref: '#/components/schemas/ErrorCode', description: With `typed`}
+        extended_code: {$ref: '#/components/schemas/ErrorCode', description: Present with `typed`}
         last_insert_id: {type: integer}
         rows_affected: {type: integer}
         columns: {type: array, items: {type: string}}
         types:
-          description: The declared types; with `associative` by the names of the columns
+          description: 'The declared column types. With `associative`, they are keyed by column name'
           anyOf:
             - {type: array, items: {type: string}}
             - {type: object, additionalProperties: {type: string}}
-        values: {type: array, items: {type: array}}
+        values: {type: array, items: {type: array}, description: The rows. Absent if there are none}
         rows:
-          description: With `associative` objects, with `typed` lists
+          description: 'Objects with `associative`, or arrays with `typed`'
           type: array
           items: {type: [object, array]}
-        cols: {type: array, items: {type: object}, description: With `typed`}
-        time: {type: number}
+        cols: {type: array, items: {type: object}, description: Present with `typed`}
+        time: {type: number, description: 'Seconds, with `timings`'}
     Results:
       type: object
       required: [results]
       properties:
         results: {type: array, items: {$ref: '#/components/schemas/Result'}}
-        error: {type: string, description: About the request as a whole}
+        error: {type: string, description: An error of the whole request}
         code: {$ref: '#/components/schemas/ErrorCode'}
-        extended_code: {$ref: '#/components/schemas/ErrorCode', description: With `typed`}
-        time: {type: number}
-        raft_index: {type: integer}
-        token: {type: string}
-        sequence_number: {type: integer, description: Of a queued write}
-        omitted: {type: array, items: {type: object, required: [kind, name, why]}, description: 'Of an undo: the changes other than skipped rows that it did not revert'}
-        virtual_only: {type: boolean, description: 'Of an undo: it reverted only rows of virtual tables, which are not counted'}
+        extended_code: {$ref: '#/components/schemas/ErrorCode', description: Present with `typed`}
+        time: {type: number, description: 'Seconds, with `timings`'}
+        raft_index: {type: integer, description: 'The log index, with the parameter `raft_index`'}
+        token: {type: string, description: 'A value for `min_index`, with the parameter `token`'}
+        sequence_number: {type: integer, description: The number of a queued write}
+        omitted: {type: array, items: {type: object, required: [kind, name, why]}, description: 'The changes that an undo did not revert, other than skipped rows'}
+        virtual_only: {type: boolean, description: 'True if an undo reverted only rows of virtual tables, which are not counted'}
         transaction: {type: string, description: The name of the transaction that was begun}
-        session: {type: string, description: For the next request of the session}
+        session: {type: string, description: The token for the session's next request}
         warnings: {type: array, maxItems: 4, items: {type: string}, description: The same texts as the X-Rq-Warning headers}
-        ended: {type: boolean}
+        ended: {type: boolean, description: True if a statement has aborted the transaction}
     NodeId:
       type: object
       required: [id]
@@ -3495,17 +3971,17 @@ components:
       required: [id, addr, leader, reachable]
       properties:
         id: {type: string}
-        addr: {type: string, description: For other nodes}
-        api_addr: {type: string, description: For clients}
-        version: {type: string}
+        addr: {type: string, description: The Raft address}
+        api_addr: {type: string, description: The HTTP address}
+        version: {type: string, description: The HTTP API version}
         voter: {type: boolean}
-        witness: {type: boolean, description: Only for a witness}
+        witness: {type: boolean, description: 'Present only for a [witness](witness.md), which has no `api_addr`'}
         leader: {type: boolean}
-        reachable: {type: boolean}
-        time: {type: number, description: The last round trip to it in seconds}
-        time_s: {type: string}
-        lag: {type: integer, description: Entries of the log that it doesn't have yet; the leader tells it}
-        error: {type: string}
+        reachable: {type: boolean, description: 'As seen by the responding node, like `voter` and `leader`'}
+        time: {type: number, description: 'The last round-trip time to the member, in seconds'}
+        time_s: {type: string, description: The same time as text}
+        lag: {type: integer, description: 'Replication lag in log entries, according to the leader'}
+        error: {type: string, description: Why the member is unreachable}
     Nodes:
       anyOf:
         - type: object
@@ -3519,17 +3995,22 @@ components:
       properties:
         draining: {type: boolean}
         leader: {type: boolean}
-        requests: {type: integer, description: With data, in work}
-        transactions: {type: integer, description: That are open}
+        requests: {type: integer, description: Data requests in progress}
+        transactions: {type: integer, description: Open transactions}
         drained: {type: boolean, description: The node can be stopped}
     Comparison:
       type: object
       required: [state]
       properties:
         state: {enum: [none, running, done, failed]}
-        problem: {type: string}
-        databases: {type: integer, description: How many were compared. Absent without named databases}
-        differences: {type: array, items: {type: object}, description: 'Each has table and nodes, and database unless it is the default one'}
+        problem: {type: string, description: Why the check failed}
+        silent: {type: array, description: 'Nodes that weren''t compared, because they didn''t respond or were lagging'}
+        tables: {type: integer, description: Tables compared}
+        rows: {type: integer, description: Rows compared}
+        bytes: {type: integer, description: Bytes compared}
+        seconds: {type: number, description: The duration of the check}
+        databases: {type: integer, description: The number of databases compared. Absent without named databases}
+        differences: {type: array, items: {type: object}, description: 'One entry per differing table, up to 100. `table` is its name (`sqlite_schema` for the schema), and `nodes` lists the nodes that disagree with the majority. `database` is absent for the default database'}
     AccessName: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9_.@-]{0,63}$'}
     Expiry: {type: string, description: 'A duration (30d, 12h), a date, a time with its zone, or never', examples: [30d]}
     AccessStatus:
@@ -3556,7 +4037,7 @@ components:
           items: {type: string}
           description: A role did not have a revoked privilege, or still has it; a new user's name is also in the -auth file; what became of further public keys; or what to do after a restore
         added: {type: array, items: {type: string}, description: 'After an import, or a restore that replaces users: the new rights, as text'}
-        removed: {type: array, items: {type: string}, description: 'Likewise, the rights that are gone'}
+        removed: {type: array, items: {type: string}, description: 'After an import or such a restore: the removed rights, as text'}
     Grant:
       type: object
       additionalProperties: false
@@ -3565,7 +4046,7 @@ components:
         database: {type: [string, 'null'], description: The default database is called default}
         table: {type: string, minLength: 1, maxLength: 255, description: 'A table or view. Absent: the whole database'}
         privileges: {type: array, minItems: 1, items: {enum: [select, insert, update, delete, schema, past, branch, backup, load]}}
-        database_id: {type: integer, minimum: 1, description: 'Of a dropped database. Among requests, only a revocation takes it'}
+        database_id: {type: integer, minimum: 1, description: The ID of a dropped database. The only request that accepts it is a revocation}
         dropped: {type: boolean}
     ClusterPermissions:
       type: array
@@ -3575,7 +4056,7 @@ components:
       additionalProperties: false
       properties:
         permissions: {$ref: '#/components/schemas/ClusterPermissions'}
-        audit: {type: boolean, description: 'Log the statements of its users. In grant and revoke, only true'}
+        audit: {type: boolean, description: Logs the statements of the role's users. A grant or revocation accepts only `true`}
         grants: {type: array, items: {$ref: '#/components/schemas/Grant'}}
     Role:
       type: object
@@ -3589,7 +4070,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        password: {type: [string, 'null'], minLength: 1, maxLength: 255, description: 'null: only tokens are accepted'}
+        password: {type: [string, 'null'], minLength: 1, maxLength: 255, description: 'With `null`, the user logs in only with tokens'}
         roles: {type: array, items: {$ref: '#/components/schemas/AccessName'}}
     User:
       type: object
@@ -3606,7 +4087,7 @@ components:
         user: {$ref: '#/components/schemas/AccessName'}
         comment: {type: string}
         created: {type: string, format: date-time}
-        expires: {type: string, format: date-time, description: 'Absent: never'}
+        expires: {type: string, format: date-time, description: Absent if the token never expires}
         expired: {type: boolean}
         token: {type: string, description: 'The secret, only in the response that creates it'}
     JwtKey:
@@ -3648,7 +4129,7 @@ components:
         user: {type: [string, 'null'], description: 'For a JWT, the name of its key'}
         source: {enum: [file, catalog, jwt, anonymous]}
         enabled: {type: boolean}
-        permissions: {type: array, items: {type: string}, description: 'With all, every name. Those of a file user apply to all databases'}
+        permissions: {type: array, items: {type: string}, description: 'With `all`, every permission is listed. Those of a user in the `-auth` file apply to all databases'}
         grants: {type: array, items: {$ref: '#/components/schemas/Grant'}}
     Database:
       type: object
@@ -3666,7 +4147,7 @@ components:
         created: {type: string, format: date-time}
         forked_from: {type: integer, description: The id of its source. Absent for a fork of a past state}
         dropped: {type: string, format: date-time}
-        expires: {type: string, format: date-time, description: When it is deleted for good}
+        expires: {type: string, format: date-time, description: When a dropped database is deleted permanently}
         owner: {$ref: '#/components/schemas/Token', description: Only in the response that creates it}
         warnings: {type: array, items: {type: string}, description: 'After a creation, fork or undrop: which grants apply to it'}
     Databases:
@@ -3677,7 +4158,7 @@ components:
         dropped: {type: array, items: {$ref: '#/components/schemas/Database'}}
     ForeignKeys:
       type: object
-      description: Only a check has the fields after index. Each list has at most 100 items, and names are cut at 256 bytes
+      description: 'Only a check has the fields after `index`. Each list has at most 100 items, and names are truncated to 256 bytes'
       required: [enforced, tables, index]
       properties:
         enforced: {type: boolean}

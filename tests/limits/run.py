@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Tests the documented size and count limits at their real size: work at a limit succeeds, and work beyond it is refused.
 
-After each test, the services of its nodes must still be the same processes, and accept a write. coverage.toml maps the
-documented limits to tests. Needs 15 GB of free disk space and 8 GB of memory.
+After each test, the services of its nodes must still be the same processes, and accept a write.
+packaging/reference/limits.toml maps the documented limits to tests. Needs 15 GB of free disk space and 8 GB of memory.
 """
 
 import functools

@@ -227,11 +227,12 @@ def vars_document(response):
 
 
 def metrics_text(response):
-    """Prometheus' text format: help and type before the first sample of a name; every name is in the docs."""
+    """Prometheus' text format: help and type before the first sample of a name; names, types and labels are those of the reference."""
     sample = re.compile(r'(rq_[a-z0-9_]+)(?:\{[a-z]+="[^"\\]*"(?:,[a-z]+="[^"\\]*")*\})? (-?[0-9.]+(?:e[+-]?[0-9]+)?)')
-    docs = os.path.join(os.path.dirname(__file__), "../../..", "docs", "monitoring.md")
+    docs = os.path.join(os.path.dirname(__file__), "../../..", "docs/reference/metrics.md")
     with open(docs, encoding="utf-8") as file:
-        listed = set(re.findall(r"\brq_[a-z0-9_]+\b", file.read()))
+        declared = {name: (kind, re.findall(r"`(\w+)`", labels)) for name, kind, labels in re.findall(r"^### `(rq_\w+)`\n\n.*\n\nType: (\w+)(.*)", file.read(), re.M)}
+    listed = set(declared)
     types, values = {}, {}
     for line in response.body.decode().splitlines():
         if line.startswith("# HELP "):
@@ -248,6 +249,8 @@ def metrics_text(response):
             name = re.sub("_(bucket|sum|count)$", "", name)
         if types.get(name) is None or name not in listed or (types[name] == "histogram") == (name == match[1]):
             return f"no sample, or without type, or not in the docs: {line}"
+        if declared[name] != (types[name], [label for label in re.findall(r'(\w+)="[^"]*"', line) if label != "le"]):
+            return f"the reference has the type and labels {declared[name]}: {line}"
         values[name] = float(match[2])
     sometimes = {"rq_alarm_raised", "rq_clock_offset_seconds", "rq_last_backup_time_seconds", "rq_certificate_expiry_time_seconds", "rq_node_certificate_expiry_time_seconds", "rq_peer_lag_entries",
                  "rq_peer_silence_seconds"} | {name for name in listed if name.startswith(("rq_backup_", "rq_cdc_", "rq_changes_"))} # auto_backup.py, cdc.py and subscribers.py look for these

@@ -20,7 +20,7 @@ from cluster_nodes import execute, led, query, signal_all, wait_for
 from session.hrana import Stream, ready
 from session.hrana import execute as statement
 
-with open(os.path.join(cases.ROOT, "docs/errors.md"), encoding="utf-8") as page:
+with open(os.path.join(cases.ROOT, "docs/reference/errors.md"), encoding="utf-8") as page:
     EFFECTS = dict(re.findall(r"^\| `(\w+)` \| (\w+) \|", page.read(), re.M))
 UUID = "00000000-0000-4000-8000-000000000000"
 
