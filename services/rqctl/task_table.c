@@ -12,6 +12,7 @@
 #include "client/options/suggestion.h"
 #include "cluster/tasks.h"
 #include "databases/tasks.h"
+#include "demo/tasks.h"
 #include "history/tasks.h"
 #include "host/tasks.h"
 #include "migrate/tasks.h"
@@ -28,9 +29,11 @@ const control_task task_table[] = {
         { "cancel", "REQUEST", "cancel a request in progress", .run = control_cancel, .least = 1, .most = 1 },
         { "consistency", "", "compare the databases of all nodes", .run = control_consistency },
 
+        { "demo", "", "run a temporary three-node cluster on this machine, and try a failover", .run = control_demo,
+          .no_json = "it is interactive", .group = "Cluster" },
         { "init", "NODE=ADDRESS...", "create the configuration and certificates for a new cluster",
-          .run = control_init, .least = 1, .most = -1, .group = "Cluster" },
-        { "install", "[NODE...]", "install those nodes through ssh, and wait for them; safe to repeat",
+          .run = control_init, .least = 1, .most = -1 },
+        { "install", "[NODE...]", "install the nodes of init through ssh, and wait for them; safe to repeat",
           .run = control_install, .most = -1, .no_json = "its only result is the exit status" },
         { "certificates renew", "[NODE...]", "renew the certificates of init on running nodes; safe to repeat",
           .run = control_renew, .most = -1, .no_json = "its only result is the exit status" },
@@ -49,7 +52,7 @@ const control_task task_table[] = {
         { "clock", "", "show whether the cluster's clock has jumped, or is ahead", .run = control_clock },
         { "clock reset", "", "set the cluster's clock back to the leader's time", .run = control_clock_reset,
           .question = "Set the cluster's clock to the leader's time? The nodes' clocks must be right." },
-        { "clock confirm", "", "let jumps of the clock count as time that has passed", .run = control_clock_confirm,
+        { "clock confirm", "", "accept the clock's jumps as elapsed time", .run = control_clock_confirm,
           .question = "Is the date right? Tokens, dropped databases, history and backups that have expired by it are "
                       "deleted." },
         { "recover", "[DIR]", "recover from the permanent loss of a majority, with only this node",
@@ -66,7 +69,7 @@ const control_task task_table[] = {
           .run = control_database_limit, .least = 2, .most = 2 },
         { "database concurrent", "NAME on|off", "run the transactions of a database concurrently",
           .run = control_database_switch, .least = 2, .most = 2 },
-        { "database read-only", "NAME on|off", "make writes to a database fail", .run = control_database_switch,
+        { "database read-only", "NAME on|off", "reject or allow writes to a database", .run = control_database_switch,
           .least = 2, .most = 2 },
         { "database restore", "NAME", "return a database to its state --as-of a time", .run = control_database_restore,
           .least = 1, .most = 1,
@@ -83,9 +86,9 @@ const control_task task_table[] = {
         { "migrate", "DIR", "apply the directory's numbered .sql files that each database lacks",
           .run = control_migrate, .least = 1, .most = 1 },
 
-        { "access enable", "", "admit the cluster's users and tokens, and enforce grants",
+        { "access enable", "", "accept the cluster's users and tokens, and enforce grants",
           .run = control_access_enable, .group = "Access control" },
-        { "access disable", "", "admit only the users of the -auth files", .run = control_access_disable,
+        { "access disable", "", "accept only the users of the -auth files", .run = control_access_disable,
           .question = "Disable access control? The cluster's users and tokens are refused until you enable it." },
         { "access status", "", "show whether access control is enabled", .run = control_access_status },
         { "access check", "", "list ineffective grants and other problems; exits with 1 if there are any",
@@ -105,7 +108,7 @@ const control_task task_table[] = {
           .most = 1 },
         { "grant", "ROLE PRIVILEGE,...", "give a role privileges in --database, or cluster permissions",
           .run = control_grant, .least = 2, .most = 2 },
-        { "revoke", "ROLE PRIVILEGE,...", "take privileges or permissions from a role", .run = control_revoke,
+        { "revoke", "ROLE PRIVILEGE,...", "remove privileges or permissions from a role", .run = control_revoke,
           .least = 2, .most = 2 },
         { "user list", "", "list the cluster's users", .run = control_user_list },
         { "user create", "USER", "create a user; asks for the password", .run = control_user_create, .least = 1,
@@ -129,9 +132,9 @@ const control_task task_table[] = {
 
         { "foreign-keys", "", "show whether foreign keys are enforced", .run = control_foreign_keys,
           .group = "Foreign keys" },
-        { "foreign-keys on", "", "enforce them on all nodes; asks first if rows violate them",
+        { "foreign-keys on", "", "enforce foreign keys on all nodes; asks first if rows violate them",
           .run = control_foreign_keys_on },
-        { "foreign-keys off", "", "stop enforcing them", .run = control_foreign_keys_off,
+        { "foreign-keys off", "", "stop enforcing foreign keys", .run = control_foreign_keys_off,
           .question = "Stop enforcing foreign keys? Actions such as ON DELETE CASCADE will no longer run." },
         { "foreign-keys check", "", "list violations; exits with 1 if there are any",
           .run = control_foreign_keys_check },

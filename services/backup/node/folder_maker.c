@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/sibling.h"
 #include "base/whole_io.h"
 #include "service/service.h"
 
@@ -121,16 +122,6 @@ void folder_maker_done(folder_maker *m) {
         rq_closep(&m->data_fd);
 }
 
-rq_err sibling_program_path(const char *program, char *path, size_t size) {
-        const ssize_t got = readlink("/proc/self/exe", path, size - 1);
-        if (got < 0)
-                return rq_err_from_errno(errno);
-        path[got] = '\0';
-        char *name = strrchr(path, '/') + 1;
-        const size_t room = size - (size_t) (name - path);
-        return (size_t) snprintf(name, room, "%s", program) < room ? RQ_OK : RQ_ETOOBIG;
-}
-
 static void become(const folder_maker *m, int input, char *const *argv) {
         const bool root = geteuid() == 0 && m->uid != 0;
         if (dup2(input, STDIN_FILENO) < 0 ||
@@ -145,7 +136,7 @@ rq_err told_begin(const folder_maker *m, const char *program, const char *folder
         char path[PATH_MAX], place[PATH_MAX], word[] = "restore";
         char *const argv[] = { path, word, place, NULL };
         int pipe_fds[2];
-        const rq_err r = sibling_program_path(program, path, sizeof path);
+        const rq_err r = rq_sibling_path(program, path, sizeof path);
         if (r < 0)
                 return r;
         (void) snprintf(place, sizeof place, "%s/%s", m->stage_path, folder);

@@ -30,9 +30,6 @@ void folder_maker_remove(const char *path); /* a folder with all that is in it *
 rq_err half_restored_begin(int data_fd, const char *old);
 rq_err half_restored_end(int data_fd);
 
-/* The path of a program that is installed next to this one. Errors: RQ_ETOOBIG, what errno names. */
-rq_err sibling_program_path(const char *program, char *path, size_t size);
-
 /* "rq-store restore …/store", say, and what it is told. */
 typedef struct told {
         pid_t pid;

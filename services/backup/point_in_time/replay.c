@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/sibling.h"
 #include "base/whole_io.h"
 #include "catalog.h"
-#include "node/folder_maker.h"
 #include "node/node_link.h"
 #include "service/service.h"
 
@@ -72,7 +72,7 @@ static void isolate_environment(void) {
 static rq_err start(const char *const *words, int output_fd, pid_t *ret_pid, rq_buf *problem) {
         char path[PATH_MAX];
         const pid_t parent = getpid();
-        rq_err r = sibling_program_path(words[0], path, sizeof path);
+        rq_err r = rq_sibling_path(words[0], path, sizeof path);
         const pid_t pid = r >= 0 ? fork() : -1;
         if (pid == 0) {
                 if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent || dup2(output_fd, STDOUT_FILENO) < 0)

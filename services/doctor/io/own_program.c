@@ -3,25 +3,22 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/types.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { WORDS_MAX = 256, NAME_BYTES_MAX = 32 };
+#include "base/sibling.h"
+
+enum { WORDS_MAX = 256 };
 
 bool own_program_run(const char *program, const char *word, char *const *argv, char said[static OWN_PROGRAM_SAID_BYTES],
                      int *ret_status) {
-        char path[PATH_MAX + NAME_BYTES_MAX], *words[WORDS_MAX] = { path, (char *) (uintptr_t) word };
+        char path[PATH_MAX], *words[WORDS_MAX] = { path, (char *) (uintptr_t) word };
         int pipes[2];
         size_t count = 2, size = 0;
-        const ssize_t length = readlink("/proc/self/exe", path, PATH_MAX);
-        if (length <= 0)
+        if (rq_sibling_path(program, path, sizeof path) < 0)
                 return false;
-        path[length] = '\0';
-        (void) snprintf(strrchr(path, '/') + 1, NAME_BYTES_MAX, "%s", program);
         for (size_t i = 1; argv[i] != NULL && count + 1 < WORDS_MAX; i++)
                 words[count++] = argv[i];
         if (access(path, X_OK) != 0 || pipe2(pipes, O_CLOEXEC) != 0)
