@@ -1,6 +1,7 @@
 # Options, warnings, sanitizer presets, and the folders; nothing else.
 cmake_minimum_required(VERSION 3.25)
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "As in the packages: -O3 only takes longer to compile")
+set(CMAKE_C_FLAGS_QUICK "-Og -DNDEBUG" CACHE STRING "The build type of ./quickstart: it compiles in two thirds of the time")
 set(RQ_VERSION 0.6.0 CACHE STRING "Version of programs and packages")
 project(rq VERSION ${RQ_VERSION} LANGUAGES C)
 include(GNUInstallDirs)
@@ -22,7 +23,7 @@ include(packaging/UserFlags.cmake)
 add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes $<$<BOOL:${RQ_WERROR}>:-Werror>
                     -fstack-protector-strong -fno-strict-aliasing -fno-common)
 add_compile_definitions(_GNU_SOURCE RQ_VERSION="${PROJECT_VERSION}")
-if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
+if(CMAKE_BUILD_TYPE MATCHES "^(Quick|Release|RelWithDebInfo)$")
   add_compile_definitions(${fortify})
 endif()
 if(RQ_SANITIZE)

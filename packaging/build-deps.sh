@@ -51,7 +51,7 @@ FULL_TEST_PACKAGES+=(skopeo umoci "${KUBERNETES_PACKAGES[@]}")
 # Installing these would start them, so unpack_servers only extracts their programs.
 SERVER_PACKAGES=(etcd-server prometheus haproxy nginx)
 CROSS_PACKAGES=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static mmdebstrap)
-RELEASE_PACKAGES=(git python3 g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent flit)
+RELEASE_PACKAGES=(git python3-venv g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent flit)
 # Only for ./check --long: SQLite's own tests, and the tests of a release.
 LONG_TEST_PACKAGES=(tcl-dev "${RELEASE_PACKAGES[@]}" "${CROSS_PACKAGES[@]}" podman podman-compose netavark aardvark-dns qemu-system-arm cpio)
 
@@ -213,10 +213,21 @@ build_in() {
 }
 
 # Afterwards, even after a failure or Ctrl-C, the directory is configured for a fully optimized SQLite: a build by hand must not inherit -O1.
-build_release() (
+build_programs() (
   trap 'cmake -S . -B build -DRQ_SQLITE_HASTY=OFF >/dev/null 2>&1 || true' EXIT
-  build_in build -DCMAKE_BUILD_TYPE=Release -DRQ_SQLITE_TRAINED=OFF -DRQ_LIBSYSTEMD=ON
+  build_in build -DCMAKE_BUILD_TYPE="$1" -DRQ_SQLITE_TRAINED=OFF -DRQ_LIBSYSTEMD=ON
 )
+
+build_release() { build_programs Release; }
+
+# For ./quickstart. An optimized build is kept, because changing the type would recompile everything.
+build_quickly() {
+  if grep -qs '^CMAKE_BUILD_TYPE:.*=Release$' build/CMakeCache.txt; then
+    build_release
+  else
+    build_programs Quick && echo "This build is only lightly optimized. For benchmarks and production, use the packages (docs/install.md)." >&2
+  fi
+}
 
 # With tests, assertions of the sanitizers, and line numbers. Full debug information takes a fifth longer to compile.
 build_checked() {
@@ -236,8 +247,9 @@ build_simulator() {
   build_in build-sim -DCMAKE_BUILD_TYPE=RelWithDebInfo -DRQ_TESTS=ON -DRQ_WERROR=ON -- rq-sim
 }
 
-# Installs a requirements file into .venv. It pins every dependency, and pip needs no network if all of them are there.
+# Installs a requirements file into a virtual environment (default: .venv). It pins every dependency, so pip needs no network if all are there.
 prepare_venv() {
-  [ -x .venv/bin/pip ] || python3 -m venv .venv || return 1
-  .venv/bin/python -m pip install -q --disable-pip-version-check --no-compile --no-deps -r "$1"
+  local venv=${2:-.venv}
+  [ -x "$venv/bin/pip" ] || python3 -m venv "$venv" || return 1
+  "$venv/bin/python" -m pip install -q --disable-pip-version-check --no-compile --no-deps -r "$1"
 }

@@ -38,13 +38,15 @@ def compiler_flags(work, tally):
         if not entry.name.startswith((".", "build")):
             (work / entry.name).symlink_to(entry)
     build = work / "build"
-    # Instead of compiling, keep the commands that ./quickstart would run.
-    code, text = shell('cmake() { if [ "$1" = --build ]; then mkdir quick; cp build/{build.ninja,compile_commands.json} quick; else command cmake "$@"; fi; }; build_release', work)
-    if not tally.check(code == 0, "build_release: " + text):
-        return
-    ours, sqlite = flags(work / "quick")
-    tally.check("-Werror" not in ours and last(sqlite, "-O") == "-O1", "./quickstart: %s %s" % (ours, sqlite[:4]))
-    tally.check(last(flags(build)[1], "-O") == "-O2", "a build by hand inherits -O1")
+    # Instead of compiling, keep the commands that ./quickstart would run: at first, and after ./check has made an optimized build.
+    for step, level in (("build_quickly", "-Og"), ("build_release", "-O2"), ("build_quickly", "-O2")):
+        code, text = shell('cmake() { if [ "$1" = --build ]; then mkdir -p quick; cp build/{build.ninja,compile_commands.json} quick; else command cmake "$@"; fi; }; ' + step, work)
+        if not tally.check(code == 0, "%s: %s" % (step, text)):
+            return
+        ours, sqlite = flags(work / "quick")
+        tally.check("-Werror" not in ours and last(sqlite, "-O") == "-O1", "./quickstart: %s %s" % (ours, sqlite[:4]))
+        tally.check(last(ours, "-O") == level and "-D_FORTIFY_SOURCE=2" in ours and ("lightly optimized" in text) == (level == "-Og"), "%s: %s %s" % (step, ours, text))
+        tally.check(last(flags(build)[1], "-O") == "-O2", "a build by hand inherits -O1")
 
     code, text = shell("build_in build -DRQ_WERROR=ON -- help", work, CFLAGS="-Os -DUSERS_OWN -Wp,-D_FORTIFY_SOURCE=3")
     tally.check(code == 0 and "-Werror" in flags(build)[0], "RQ_WERROR: " + text[-500:])

@@ -58,7 +58,7 @@ static rq_err read_row_change(change_walk *w, change_item *item) {
 
 rq_err change_walk_next(change_walk *w, change_item *ret_item) {
         uint64_t crossing = 0;
-        uint8_t kind;
+        uint8_t kind = 0;
         for (;;) {
                 const size_t at = w->in.at;
                 rq_err r = RQ_OK;
