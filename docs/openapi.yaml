@@ -3890,7 +3890,7 @@ components:
         WRITE_SKIPPED: 'all nodes skipped this write as a [poison entry](troubleshooting.md#a-write-that-crashes-or-hangs-the-store)'
         WRONG_EPOCH: 'the `min_index` token was issued before a [recovery from quorum loss](members.md#recovering-from-quorum-loss)'
         WRONG_NODE: 'the request must go to the leader, or to the node that has its session or transaction'
-        DEADLINE_PASSED: 'a write with an idempotency key missed its [deadline](http-api.md#idempotency-keys); an earlier attempt may have been applied'
+        DEADLINE_PASSED: 'a write with an idempotency key missed its [deadline](reference/http-api.md#deadline-headers); an earlier attempt may have been applied'
         INTERNAL: an unexpected failure
         OUTCOME_UNKNOWN: 'the request was sent or queued, and no result came in time'
         ALREADY_APPLIED: an earlier attempt was already committed

@@ -23,7 +23,8 @@ def _inline(line: str, program: str) -> str:
         return f"`{program}`{end}"
     if tokens[0] not in LITERALS:
         raise SourceError(f"packaging/reference/man_page.py does not know the macro in: {line}")
-    shown, macro = [], ""
+    shown: list[str] = []
+    macro = ""
     for token in tokens:
         if token in LITERALS:
             macro = token

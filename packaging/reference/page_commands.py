@@ -1,4 +1,4 @@
-"""commands.md: the commands and options that the programs print, with the descriptions of rqctl's man page."""
+"""docs/reference/commands.md: the commands and options that the programs print, with the descriptions of rqctl's man page."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""errors.md: the codes and effects of proto/error_code.h, with the causes in docs/openapi.yaml."""
+"""docs/reference/errors.md: the codes and effects of proto/error_code.h, with the causes in docs/openapi.yaml."""
 
 from markup import codes, fill, table
 from sources import Build, openapi, require_same

@@ -1,4 +1,4 @@
-"""http-api.md: the operations of docs/openapi.yaml, grouped by their tags."""
+"""docs/reference/http-api.md: the operations of docs/openapi.yaml, grouped by their tags."""
 
 import collections
 from typing import NamedTuple

@@ -1,4 +1,4 @@
-"""limits.md: the rows of limits.toml, with numbers from the flags, the resource table and the C constants."""
+"""docs/reference/limits.md: the rows of limits.toml, with numbers from the flags, the resource table and the C constants."""
 
 import re
 

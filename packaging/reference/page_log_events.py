@@ -1,4 +1,4 @@
-"""log-events.md: the journal catalog, under the headings of log-events.toml."""
+"""docs/reference/log-events.md: the journal catalog, under the headings of log-events.toml."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""metrics.md: the gateway's tables of metrics and alarms."""
+"""docs/reference/metrics.md: the gateway's tables of metrics and alarms."""
 
 import itertools
 

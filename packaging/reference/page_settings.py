@@ -1,4 +1,4 @@
-"""settings.md: the catalog of flags, and the options of rq-proxy."""
+"""docs/reference/settings.md: the catalog of flags, and the options of rq-proxy."""
 
 import itertools
 import re

@@ -13,11 +13,12 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 COPIED = ("common", "proto", "services", "systemd", "docs", "packaging/man", "packaging/reference")
 TABLES = "build/reference/rq-tables"
+PAGE = "docs/reference/settings.md"
 STALE = "is stale. Run: packaging/reference/generate --build build"
 
 # The page, the file, its old and new text, and what the report must contain.
 CASES = [
-    ("settings", "docs/reference/settings.md", "Default: ", "Initially: ", [STALE]),
+    ("settings", PAGE, "Default: ", "Initially: ", [STALE]),
     ("settings", TABLES, "localhost:4001", "localhost:4999", [STALE, "localhost:4999"]),
     ("metrics", TABLES, "rq_raft_term", "rq_new_metric", [STALE, "rq_new_metric"]),
     ("errors", TABLES, "NO_LEADER", "NEW_CODE", ["differ in NEW_CODE, NO_LEADER"]),
