@@ -26,8 +26,8 @@ KUBECTL = "/packages/kubectl --request-timeout 20s "
 SWAPPED = ("10.0.0.1:4001,https://10.0.0.2", "10.0.0.2:4001,https://10.0.0.1")
 
 
-def typed(machine, word, *changes, folder="~", section="Setup"):
-    return machine.sh("set -e; cd %s\n%s" % (folder, handbook.put(handbook.block("docs/k3s.md", section, word), *changes)), timeout=600)
+def typed(machine, word, *changes, section="Setup"):
+    return machine.sh("set -e; cd\n" + handbook.put(handbook.block("docs/k3s.md", section, word), *changes), timeout=600)
 
 
 def set_up(machines, tally):
@@ -36,18 +36,20 @@ def set_up(machines, tally):
         machine.boot()
         machine.sh("dpkg -i /packages/rq-server_*.deb" + " /packages/rq-kine_*.deb" * (machine in servers), timeout=600)
     tally.check(servers[0].show("rq-kine", "ActiveState") == "inactive", "the package starts nothing")
-    typed(servers[0], "rqctl init")
-    for machine in machines:
-        run("cp", "-a", os.path.join(servers[0].root, "root", "cluster", machine.name), os.path.join(machine.root, "root", "rq"))
-    typed(machines[2], "sh ~/rq/install.sh")
+    typed(servers[0], "rqctl init", ("rqctl install\n", ""))
+    for machine in reversed(machines):  # they have no sshd, so this is the guide's installation without SSH
+        run("cp", "-rL", os.path.join(servers[0].root, "root", "cluster", machine.name), os.path.join(machine.root, "root", "node"))
+        machine.sh("sh ~/node/install.sh", timeout=600)
+    tally.check(servers[0].wait("cd; rqctl access enable", 120), "access control is enabled")
+    typed(servers[0], "role create")
     for machine in servers:
-        typed(machine, "sh install.sh")
+        run("cp", "-a", os.path.join(servers[0].root, "root", "k3s"), os.path.join(machine.root, "root", "rq"))
     for machine in servers:
         typed(machine, "rq-kine.conf", *[SWAPPED] * (machine is servers[1]))
         typed(machine, "config.yaml")
         tally.check(machine.show("rq-kine", "ActiveState") == "active", "rq-kine runs: " + machine.journal("-u rq-kine"))
         tally.check(not machine.ok("setpriv --reuid 65534 --regid 65534 --clear-groups cat /etc/rq-kine/k3s.secret"), "others can't read the password")
-    status = typed(servers[0], " status", folder="~/cluster")
+    status = typed(servers[0], " status")
     tally.check("witness" in status, "rqctl status: " + status)
 
 

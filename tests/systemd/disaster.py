@@ -14,10 +14,10 @@ from handbook import block, put
 from machines import HERE, Failure, Machine, run
 
 PACKAGES = ("curl", "openssh-client", "openssh-server", "tzdata", "sudo", "strace")
-THREE_NODES = ("docs/guide/three-nodes.md", "On three machines")
-MOVE = (THREE_NODES[0], "Move a single node's data")
-BACKUPS = "docs/guide/backup-and-restore.md"
-RECOVERY = (BACKUPS, "After losing all machines")
+THREE_NODES = ("docs/guide/2-cluster.md", "On three machines")
+MOVE = ("docs/members.md", "Move a single node's data")
+BACKUPS = ("docs/guide/4-backups.md", "On three machines")
+RECOVERY = ("docs/backup.md", "After losing all machines")
 DATABASES = ("default", "shop", "blog")
 LOCAL = "curl -fsS --unix-socket /run/rq/http.sock http://rq"
 AS_ADMIN = 'password=$(cat /etc/rq/credentials/admin/admin.password 2>/dev/null); ' + LOCAL.replace("curl", "curl -u admin:$password")
@@ -45,18 +45,18 @@ def wait(machine, command):
 def install(machine, package):
     """A boot discards everything that the machine had."""
     machine.boot()
-    command = block("docs/operations.md", "Packages", "apt install")
+    command = block("docs/install.md", "Packages", "apt install")
     types(machine, re.sub(r"\./rq-server_\S+\.deb", "/packages/" + os.path.basename(package), command))
     wait(machine, LOCAL + "/readyz")
 
 
 def wait_for_cluster(operator):
-    wait(operator, block(*THREE_NODES, "rqctl status"))
+    wait(operator, block(THREE_NODES[0], "Check the cluster", "rqctl status"))
 
 
 def set_up_backups(nodes):
     for node in nodes:
-        types(node, block(BACKUPS, "Set up automatic backups", "install -d"))
+        types(node, block(*BACKUPS, "install -d"))
 
 
 def write_everywhere(node, item):
@@ -119,7 +119,7 @@ def follow_the_guide(operator, nodes, package, tally):
         rqctl user create reader --role reader --no-password; for t in kept revoked; do rqctl token create reader --expires 1d >$t; done""")
     set_up_backups(nodes)
     wait(nodes[1], block(*RECOVERY, "--list").splitlines()[0] + " | grep -q Continuous")
-    types(nodes[1], block(BACKUPS, "Check the backups", "backup-now"))
+    types(nodes[1], block(*BACKUPS, "backup-now"))
     write_everywhere(nodes[1], "after the full backup")
     wanted = state(nodes[2])
     when = delete_by_mistake(nodes[2], operator.sh("cd; cat revoked"))

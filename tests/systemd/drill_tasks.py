@@ -10,7 +10,7 @@ from machines import HERE, Failure, run
 
 STOP = "systemctl stop rq.target rq-gateway rq-consensus rq-store"
 HOME = "/srv/operator/"   # where commands are typed
-PACKAGE = "./rq-server_0.4.0-1_amd64.deb"
+PACKAGE = block("docs/install.md", "Packages", "apt install").split()[2]
 
 
 # --- one machine -----------------------------------------------------------------
@@ -42,7 +42,7 @@ def second_node(d):
 # --- members ---------------------------------------------------------------------
 
 def install_on(d, machine, version):
-    d.types(machine, put(block("docs/operations.md", "Packages", "apt install"), (PACKAGE, d.package(version))))
+    d.types(machine, put(block("docs/install.md", "Packages", "apt install"), (PACKAGE, d.package(version))))
 
 
 def form(d, version):
@@ -74,7 +74,7 @@ def older_cluster(d):
 def upgrade(d):
     """Upgrade."""
     for machine in d.machines:
-        d.types(machine, put(block("docs/guide/upgrade-and-replace.md", "Rolling upgrade", "apt install"), (PACKAGE, d.package("new"))))
+        d.types(machine, put(block("docs/upgrading.md", "Rolling upgrade", "apt install"), (PACKAGE, d.package("new"))))
 
 
 def services_restarted(d):
@@ -128,7 +128,7 @@ def rebuilt(d):
     """Copy a node anew from the others."""
     machine = d.machines[1]
     with d.away(machine):
-        text = d.types(machine, put(block("docs/members.md", "Replacing or rebuilding a node", "node rebuild"), ("rqctl", "rqctl --yes")))
+        text = d.types(machine, put(block("docs/members.md", "Rebuild a damaged node", "node rebuild"), ("rqctl", "rqctl --yes")))
         if "Start the node" in text or "The node has started" not in text:
             raise Failure("rqctl node rebuild says: %s" % text)
         d.ready(machine)
@@ -235,7 +235,7 @@ def certificates(d):
 def backups(d):
     """Make automatic backups, of each write, too."""
     for machine in d.machines:
-        d.types(machine, put(block("docs/guide/backup-and-restore.md", "Set up automatic backups", "install -d"), ('"interval": "24h"', '"interval": "5s"')))
+        d.types(machine, put(block("docs/guide/4-backups.md", "Set up automatic backups", "install -d"), ('"interval": "24h"', '"interval": "5s"')))
         d.ready(machine)
     d.types(d.machines[0], "rqd backup-now -run-dir /run/rq /var/lib/rq")
 

@@ -2,8 +2,10 @@
 
 import os
 import re
+import textwrap
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
+FENCED = re.compile(r"^```\w*\n(.*?)^```$", re.M | re.S)
 
 
 class Missing(Exception):
@@ -11,9 +13,9 @@ class Missing(Exception):
 
 
 def section(page, heading):
-    """The lines below a heading, up to the next one that isn't below it."""
+    """The lines below a heading, up to the next one that isn't below it. Fenced blocks become indented ones."""
     with open(os.path.join(ROOT, page)) as f:
-        lines = f.read().splitlines()
+        lines = FENCED.sub(lambda found: textwrap.indent(found[1], "    "), f.read()).splitlines()
     for at, line in enumerate(lines):
         if re.fullmatch(r"#+ " + re.escape(heading), line):
             level = line.index(" ")

@@ -7,8 +7,8 @@ import re
 from disaster import LOCAL, THREE_NODES, install, network, types, wait, wait_for_cluster
 from handbook import block, count, put
 
-USERS = "docs/guide/users-and-tls.md"
-COMMANDS = block(*THREE_NODES, "rqctl init")
+USERS = "docs/access.md"
+COMMANDS = block(*THREE_NODES, "rqctl init") + block(USERS, "One database per application", "--owner").splitlines(keepends=True)[0]
 SHOP = "http://localhost:4000/databases/shop/"
 TRACE = "strace -f --seccomp-bpf -qq -v -s 100000 -e trace=execve -A -o /tmp/executed"
 
@@ -62,7 +62,7 @@ def three_commands(operator, nodes, tally):
 
 def an_application_connects(operator, nodes, tally):
     operator.sh("dpkg -i /packages/rq-proxy_*.deb")
-    types(operator, block(*THREE_NODES, "rq-proxy@app"))
+    types(operator, block("docs/proxy.md", "Installation", "rq-proxy@app"))
     wait(operator, "curl -fsS localhost:4000/proxy/readyz")
     nodes[0].sh("systemctl stop rq.target rq-gateway rq-consensus rq-store")
     operator.sh(f"cd; rqsql --token-file /tmp/token {SHOP} 'CREATE TABLE t(x)' 'INSERT INTO t VALUES(42)'")
@@ -96,7 +96,7 @@ def a_renewed_node_stays_installed(operator, nodes, tally):
 def a_replaced_cluster_comes_back(operator, nodes, tally):
     operator.sh("cd; rqctl install --dir other --replace --yes", timeout=300)
     for node in nodes:
-        types(node, block("docs/internals/operational-details.md", "Data from before install.sh", "mktemp"))
+        types(node, block("docs/members.md", "Data from before an installation", "mktemp"))
         node.sh("rm -r /etc/rq/credentials.before-*")
     said = operator.sh("cd; rqctl install", timeout=300)
     tally.check("Installing" not in said and all(map(has_the_row, nodes)), f"after the swap: {said}")
@@ -152,7 +152,7 @@ def the_password_changes_and_a_node_moves(operator, nodes, tally):
     tally.check(all(node.wait("rqctl whoami") for node in nodes), "the nodes' profiles lack the new password")
     refuses(operator, tally, "rqctl -u admin --password-file old nodes", "401")
     nodes[2].kill()
-    types(operator, block("docs/guide/upgrade-and-replace.md", "Replace a failed machine", "node add"))
+    types(operator, block("docs/members.md", "Replace a failed machine", "node add"))
     said = operator.sh("cd; rqsql -H 10.0.0.4 --database shop --token-file /tmp/token 'SELECT x FROM t'")
     tally.check("42" in said and has_the_row(operator), f"the new n3 says: {said}")
 
@@ -161,7 +161,8 @@ def users_are_added_to_a_plain_cluster(operator, tally):
     types(operator, "rm -r cluster; " + put(COMMANDS.splitlines()[0], (" --secure", "")) + "; rqctl install --replace")
     anonymous = "RQSQL_PROFILE= rqsql -c cluster/clients-ca.pem -H 10.0.0.3 "
     operator.sh(f"cd; {anonymous} 'CREATE TABLE t AS SELECT 43 x'")
-    said = types(operator, block(USERS, "Add users", "--dir new") + block(USERS, "Add users", "access enable") + "rqsql 'SELECT x FROM t'")
+    commands = "".join(block(USERS, "Add users to an open cluster", word) for word in ("--dir new", "join-as", "access enable"))
+    said = types(operator, commands + "rqsql 'SELECT x FROM t'")
     tally.check("Access control is enabled" in said and " 43 " in said, f"adding users: {said}")
     refuses(operator, tally, anonymous + "'SELECT 1'", "401")
 

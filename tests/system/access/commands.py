@@ -40,7 +40,9 @@ def the_page(c):
     admin = started(c, enable=False)
     reader = Reader(c, admin.node)
     reader.env.update(RQLITE_HOST="http://%s@%s" % (ADMIN, reader.address), RQSQL_PASSWORD=ADMIN_PASSWORD)
-    for _, block in blocks("docs/access.md"):
+    reader.addresses["localhost:4000"] = reader.address
+    *examples, enable = blocks("docs/access.md")
+    for _, block in (enable, *examples):
         command, shown = re.fullmatch(r"((?:[^#].*\n)+)((?:# .*\n)*)", block).groups()
         output = reader.run(command)
         pattern = re.escape(re.sub(r"^# ", "", shown, flags=re.M).strip().replace("localhost:4001", reader.address))

@@ -602,13 +602,13 @@ FUNCTIONS = {       # what stands around the functions of the page, and how that
 
 
 def functions_that_wait(c):
-    """Those of docs/internals/local-readers.md, in the languages that this machine has: they end once the write is in the file."""
+    """Those of docs/read-locally.md, in the languages that this machine has: they end once the write is in the file."""
     node = c.node("n1")
     node.wait_ready()
     file = accounts(c, node)
     c.follow(node, file)
-    with open(os.path.join(cases.ROOT, "docs/internals/local-readers.md"), encoding="utf-8") as f:
-        blocks = dict(re.findall(r"^```(\w+)\n(.*?)^```$", f.read().split("## The state file of a mirror")[1], re.M | re.S))
+    with open(os.path.join(cases.ROOT, "docs/read-locally.md"), encoding="utf-8") as f:
+        blocks = dict(re.findall(r"^```(\w+)\n(.*?)^```$", f.read().split("## Wait for a write in your program")[1], re.M | re.S))
     c.check(set(blocks) == set(FUNCTIONS), "languages of the page: %s" % sorted(blocks))
     for language, (around, name, command) in FUNCTIONS.items():
         words = shlex.split(command)

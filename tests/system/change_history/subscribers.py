@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Programs on a node that subscribe to changes of rows by ZeroMQ, with the real library: what they get, and when. The examples of docs/internals/local-readers.md.
+"""Programs on a node that subscribe to changes of rows by ZeroMQ, with the real library: what they get, and when. The examples of docs/changes.md.
 
 Needs pyzmq (.venv has it).
 """
@@ -21,7 +21,7 @@ from cluster_nodes import ask, execute, wait_for
 from rqnode import send_signal
 from sql.sql_property import empty_database
 
-MANUAL = os.path.join(cases.ROOT, "docs/internals/local-readers.md")
+MANUAL = os.path.join(cases.ROOT, "docs/changes.md")
 
 
 def figures(node):
@@ -75,8 +75,8 @@ def started(c, *flags):
 def the_examples_of_the_manual(c):
     node = started(c)
     with open(MANUAL, encoding="utf-8") as f:
-        examples = re.findall(r"```python\n(.*?)```", f.read().split("## The state file of a mirror")[0], re.S)
-    c.need(len(examples) == 2 and all("/run/rq/" in code for code in examples), "two examples are in docs/internals/local-readers.md")
+        examples = re.findall(r"```python\n(.*?)```", f.read(), re.S)
+    c.need(len(examples) == 2 and all("/run/rq/" in code for code in examples), "two examples are in docs/changes.md")
     subscribes, asks = examples
     c.check("zmq.SUB" in subscribes and len(subscribes.strip().splitlines()) <= 10, "the first one subscribes, in ten lines")
     for number, code in enumerate((subscribes, asks)):

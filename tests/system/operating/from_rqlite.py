@@ -96,7 +96,7 @@ def a_folder_whose_node_was_killed(c):
 
 
 def into_a_named_database(c):
-    """As docs/guide/move-to-rq.md says."""
+    """As docs/move-to-rq.md says."""
     @contextlib.contextmanager
     def prepare(reader):
         reader.addresses["old-rqlite:4001"] = "admin:secret@localhost:%d" % c.port
@@ -104,7 +104,7 @@ def into_a_named_database(c):
     c.start_old(c.path("old"))
     c.fill()
     curl("http://localhost:%d/db/execute" % c.port, "-H", "Content-Type: application/json", "-d", '["CREATE TABLE orders AS SELECT * FROM t"]')
-    _, count = moving.move(c, c.node("n1"), "old-rqlite:4001", prepare)
+    _, count = moving.move(c, "old-rqlite:4001", prepare)
     c.check("500" in count.split(), "the page's query prints " + count)
 
 

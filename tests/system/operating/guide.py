@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Runs the examples of the README and of the guide's single-node pages, in order, on one node and its proxy.
+"""Runs the examples of the README on an open node, and those of the topic pages with a token and a proxy.
 
-Output must match the "# " lines of each block. The pages that need several machines are run by
+Output must match the "# " lines of each block. The guide itself is run by
 tutorial.py and tests/systemd.
 """
 
@@ -15,7 +15,8 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-import rqproxy
+from access import harness
+from tenants.exhaust import new_proxy
 
 ROOT = Path(cases.HERE).parents[1]
 TIMEOUT_S = 120
@@ -54,19 +55,7 @@ class Reader:
     def localized(self, text):
         return re.sub("|".join(self.addresses), lambda found: self.addresses[found[0]], text)
 
-    def start_proxy(self, flags):
-        """With exactly the page's flags, but under the harness, which stops it."""
-        proxy = rqproxy.Proxy(self.node.binary, [], self.c.args.dir)
-        self.addresses["localhost:4000"] = proxy.address()
-        proxy.command = [proxy.binary, *self.localized(flags).split()]
-        self.c.nodes.append(proxy)
-        proxy.start()
-        proxy.wait_ready()
-
     def run(self, code, interpreter=("bash", "-e", "-o", "pipefail")):
-        if line := re.search(r"^rq-proxy (.*) &$", code, re.M):
-            self.start_proxy(line[1])
-            code = code.replace(line[0], "")
         done = subprocess.run([*interpreter, "-c", self.localized(code)], cwd=self.directory, env=self.env,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT_S, check=False)
         self.c.need(done.returncode == 0, f"{code} exits with {done.returncode}: {done.stdout}")
@@ -87,13 +76,31 @@ class Reader:
         return outputs
 
 
-def readme(reader):
+def administrator(c):
+    """Starts a node with access control, and its proxy. Returns the administrator's Caller and Reader."""
+    admin = harness.started(c)
+    proxy = new_proxy(c, admin, None)
+    reader = Reader(c, admin.node)
+    reader.addresses["localhost:4000"] = proxy.address()
+    reader.env.update(RQLITE_HOST=f"http://{harness.ADMIN}@{proxy.address()}", RQSQL_PASSWORD=harness.ADMIN_PASSWORD)
+    return admin, reader
+
+
+def is_for_customers(block):
+    """Whether this example of docs/databases.md is left to tenants/guide.py."""
+    return "shop-" in block or "database usage" in block
+
+
+def readme(c):
+    node = c.node("n1")
+    node.wait_ready()
+    reader = Reader(c, node)
     for _, block in blocks("README.md"):
         reader.run_block(block)
 
 
 def load_a_file(reader):
-    for _, block in blocks("docs/guide/load-a-file.md"):
+    for _, block in blocks("docs/import-export.md"):
         if "mysql2sqlite" in block or "psql" in block:  # these need another database server
             continue
         outputs = reader.run_block(block)
@@ -101,30 +108,33 @@ def load_a_file(reader):
             reader.c.check(outputs[-1] == outputs[-2], f"the checksums match: {outputs}")
 
 
-def connect_from_a_program(reader):
-    printed = None
-    for language, block in blocks("docs/guide/connect-from-a-program.md"):
-        if language == "python":
-            printed = reader.run(block, (sys.executable,))
-        elif not language:
-            reader.c.check(printed == block.strip(), f"the program prints {printed!r}")
-        elif " mirror " in block:  # would run until interrupted
-            reader.run(block.replace(" mirror ", " mirror --once "))
-            reader.c.check(reader.run("sqlite3 'file:app.db?mode=ro' 'SELECT stock FROM items'") == "10", "the mirror has the last write")
-        else:
-            reader.run_block(block)
+def http_api(reader):
+    for _, block in blocks("docs/http-api.md"):
+        reader.run_block(block)
+
+
+def mirror(reader):
+    (_, command), (_, program), *_ = blocks("docs/read-locally.md")
+    reader.run(command.replace(" mirror ", " mirror --once "))  # would run until interrupted
+    stock = reader.run(program + "print(*db.execute('SELECT stock FROM items'))", (sys.executable,))
+    reader.c.check(stock == "(10,) (1,)", f"the mirror has the last write: {stock}")
+
+
+def concurrent_transactions(reader):
+    reader.run(dict(blocks("docs/transactions.md"))["sh"])
 
 
 def undo(reader):
-    request = re.search(r'"raft_index":(\d+)', reader.run("""curl 'localhost:4000/databases/shop/db/execute?raft_index' -d '["DELETE FROM orders"]'"""))[1]
-    for language, block in blocks("docs/guide/undo.md"):
+    response = reader.run("""curl -u "shop:$DATABASE_TOKEN" 'localhost:4000/databases/shop/db/execute?raft_index' -d '["DELETE FROM orders"]'""")
+    request = re.search(r'"raft_index":(\d+)', response)[1]
+    for language, block in blocks("docs/undo.md"):
         if language:
             reader.run(re.sub(r"undo \d+", f"undo {request} --yes", block))
     reader.c.check(reader.run("rqsql --database shop -list -noheader 'SELECT count(*) FROM orders'") == str(ORDERS), "undo restores the deleted rows")
 
 
 def restore_a_dropped_table(reader):
-    page = (ROOT / "docs/guide/backup-and-restore.md").read_text()
+    page = (ROOT / "docs/backup.md").read_text()
     content = 'rqsql --database shop -list "SELECT sql FROM sqlite_schema WHERE tbl_name = \'orders\' ORDER BY 1; SELECT * FROM orders"'
     reader.run("""rqsql --database shop 'CREATE UNIQUE INDEX prices ON orders(price, id);
                       CREATE TRIGGER doubles AFTER INSERT ON orders BEGIN UPDATE orders SET price = 2 * price WHERE id = new.id; END'
@@ -135,29 +145,29 @@ def restore_a_dropped_table(reader):
     reader.c.check(reader.run(content) == before and "TRIGGER" in before, "the table has its rows, its index and its trigger again")
 
 
-def ten_limits(reader):
-    for _, block in blocks("docs/guide/ten-limits.md"):
+def common_limits(reader):
+    for _, block in blocks("docs/troubleshooting.md"):
         reader.run_block(block)
     reader.c.check(reader.run("rqsql --database shop -list -noheader 'SELECT min(id) FROM t'") == "30001", "the loop deletes every batch")
 
 
 def databases(reader):
-    reader.c.check(reader.run("rqsql .tables").split() == ["pets"], "the guide leaves the default database alone")
+    reader.c.check(reader.run("rqsql .tables") == "", "the manual leaves the default database alone")
     reader.run("rqctl database drop shop --yes")
     for _, block in blocks("docs/databases.md"):
-        reader.run(block)
+        if not is_for_customers(block):
+            reader.run(block)
     columns = [reader.run(f"rqsql --database {name} -list 'PRAGMA table_info(orders)'").count("price") for name in ("shop", "rehearsal")]
     reader.c.check(columns == [0, 1], f"the migration changes only the fork: {columns}")
 
 
 def the_pages_in_order(c):
-    node = c.node("n1")
-    node.wait_ready()
-    reader = Reader(c, node)
+    _, reader = administrator(c)
+    reader.env["DATABASE_TOKEN"] = reader.run("rqctl database create shop --owner shop 2>/dev/null | tail -1")
     write_inputs(reader.directory)
-    for page in (readme, connect_from_a_program, load_a_file, undo, restore_a_dropped_table, ten_limits, databases):
+    for page in (http_api, mirror, load_a_file, undo, restore_a_dropped_table, common_limits, concurrent_transactions, databases):
         page(reader)
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([the_pages_in_order], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([readme, the_pages_in_order], cases.Case, cases.arguments(__doc__).parse_args()))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/guide/move-to-rq.md, once for each source.
+"""Runs the commands of docs/move-to-rq.md, once for each source.
 
 sqlite3 is real. The Turso and D1 commands need cloud accounts, so shell functions replace them: these contact nothing,
 and produce samples written for this test in the exporters' formats. A local HTTP server stands in for Turso, sqld and rqlite.
@@ -15,7 +15,7 @@ from contextlib import closing, contextmanager
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from operating.guide import Reader, blocks
+from operating.guide import administrator, blocks
 
 # The child table precedes its parent, and the sequence is ahead of the rows.
 TABLES = """CREATE TABLE orders(id INTEGER PRIMARY KEY AUTOINCREMENT, customer REFERENCES customers ON DELETE CASCADE, note);
@@ -39,12 +39,11 @@ npx() { [ "${*:1:6}" = "wrangler d1 export app --remote --output" ] && cp sample
 """
 
 
-def move(c, node, source, prepare):
+def move(c, source, prepare):
     """Follows the page with the export command that contains `source`. Returns the Reader, and the last command's output."""
-    *exports, load, connect = (block for _, block in blocks("docs/guide/move-to-rq.md"))
+    *exports, load, connect = (block for _, block in blocks("docs/move-to-rq.md"))
     c.need(len(exports) == len(TESTS), "each export command has a test")
-    node.wait_ready()
-    reader = Reader(c, node)
+    _, reader = administrator(c)
     export, = (block for block in exports if source in block)
     with prepare(reader):
         reader.run(CLOUD_COMMANDS + export)
@@ -53,11 +52,11 @@ def move(c, node, source, prepare):
 
 
 def sql(reader, statements):
-    return reader.run(f'rqsql -list -noheader http://localhost:4000 "{statements}"').splitlines()[-1]
+    return reader.run(f'rqsql -list -noheader --token-file app.token http://localhost:4000/databases/app/ "{statements}"').splitlines()[-1]
 
 
 def check_move(c, source, prepare):
-    reader, count = move(c, c.node("n1"), source, prepare)
+    reader, count = move(c, source, prepare)
     c.check("2" in count.split(), f"the page's query prints {count}")
     for statements, expected in (
             ("SELECT group_concat(hex(note)), name FROM orders INDEXED BY by_customer, customers", "74776F0A6C696E6573,00FF|café"),

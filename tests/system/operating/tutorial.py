@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The commands of docs/guide/three-nodes.md and of docs/tutorial.md, as they stand there but for the ports, in one shell."""
+"""Runs the guide on one machine, in one shell, with only its ports changed. Then turns one of its nodes into a witness."""
 
 import argparse
 import os
@@ -14,8 +14,17 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from rqnode import Tally, exit_on_sigterm, free_port
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
-PAGES = ("docs/guide/three-nodes.md",
-         "docs/tutorial.md")
+PAGES = ("docs/guide/2-cluster.md",
+         "docs/guide/3-application.md",
+         "docs/guide/4-backups.md",
+         "docs/witness.md")
+# The application reports a failed transaction, and the backup can be restored without any node.
+EPILOGUE = """python3 shop.py jam '' 2>&1 | tail -1
+# RuntimeError: CHECK constraint failed: item <> ''
+rqd backup-now cluster/n1/data
+kill $(cat *.pid); wait
+rqd restore --from backup.json --database shop --to shop.sqlite
+"""
 MARK = "-- end of block"
 
 
@@ -29,14 +38,16 @@ def main():
     for page in PAGES:
         with open(os.path.join(ROOT, page), encoding="utf-8") as f:
             blocks += re.findall(r"^```sh\n(.*?)^```", f.read(), re.M | re.S)
-    t.check(len(blocks) == 10, "the pages have %d blocks" % len(blocks))
+    t.check(len(blocks) == 12, "the pages have %d blocks" % len(blocks))
+    blocks.append(EPILOGUE)
     text = "set -eu\n" + "".join("%secho '%s'\n" % (block, MARK) for block in blocks)
     for old, new in ((port, free_port(2)) for port in (4000, 4001, 4011, 4021)):
         text = text.replace("localhost:%d" % old, "localhost:%d" % new)
     with tempfile.TemporaryDirectory(prefix="rqtest-") as folder:
         os.makedirs(os.path.join(folder, "build"))
         os.symlink(os.path.dirname(os.path.abspath(args.rqd)), os.path.join(folder, "build/bin"))
-        shell = subprocess.Popen(["bash", "-c", text], cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
+        shell = subprocess.Popen(["bash", "-c", text], cwd=folder, env={**os.environ, "HOME": folder, "no_proxy": "*"},
+                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
         try:
             out, _ = shell.communicate(timeout=300)
         finally:
@@ -46,7 +57,9 @@ def main():
                 pass
         done = out.split(MARK)
         t.check(shell.returncode == 0 and len(done) == len(blocks) + 1, "all commands succeed: block %d, %s" % (len(done), out[-2000:]))
-        t.check("| n3   |" in out and "| sugar |" in out, "what they show: %s" % out[-2000:])
+        t.check("| n3   |" in out, "the status lists the nodes: %s" % out[-2000:])
+        for block, printed in zip(blocks, done, strict=False):
+            t.check(all(line in printed for line in re.findall(r"^# (.*)", block, re.M)), "%s prints %s" % (block, printed))
         path = os.path.join(folder, "shop/shop.sqlite")
         rows = sqlite3.connect(path).execute("SELECT item FROM orders").fetchall() if os.path.exists(path) else None
         t.check(rows == [("tea",), ("cups",), ("sugar",), ("milk",)], "the backup has all: %s" % rows)

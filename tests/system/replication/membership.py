@@ -1063,18 +1063,16 @@ def handbook(c):
     n2 = nodes["n2"]
     execute(n2, TABLE)
     write(n2, "formed")
-    grow, replica = said["Adding a node"]
+    grow, replica, repair, look = said["Joining"]
     start(grow)
     wait_for("n4 is a voter", LONG, lambda: members(n2).get("n4", {}).get("voter"))
     start(replica)
     wait_for("r1 is there", LONG, lambda: members(n2).get("r1", {}).get("reachable"))
-    look, = said["Members"]
     listed = json.loads(run(look))["nodes"]
     c.check([(n["id"], n["voter"]) for n in listed] == [("n1", True), ("n2", True), ("n3", True), ("n4", True), ("r1", False)], "nodes: %s" % listed)
     take, = said["Removing a node"]
     run(take)
     wait_for("n4 is gone", LONG, lambda: "n4" not in members(n2))
-    repair, _ = said["Replacing or rebuilding a node"]     # the other one is for packages: tests/systemd/three_nodes.py
     nodes["n3"].kill_tree()
     shutil.rmtree(nodes["n3"].data_dir)
     wait_for("it isn't heard any more", LONG, lambda: not members(n2)["n3"]["reachable"])

@@ -26,7 +26,7 @@ TCP_RTO_MIN_US = 45
 
 
 def prepare_old_kernel(network):
-    """What docs/internals/operational-details.md tells an operator whose kernel doesn't let a node shorten TCP's waits."""
+    """What docs/operations.md tells an operator whose kernel doesn't let a node shorten TCP's waits."""
     with socket.socket() as probe:
         try:
             probe.getsockopt(socket.IPPROTO_TCP, TCP_RTO_MIN_US)

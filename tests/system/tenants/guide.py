@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the examples of docs/guide/database-per-customer.md. With --alembic, also that one, which needs pip."""
+"""Runs the examples of docs/migrations.md, and those for customers in docs/databases.md. With --alembic, also that one, which needs pip."""
 
 import os
 import re
@@ -8,12 +8,11 @@ import textwrap
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from access import harness
 from client_libraries import languages
-from operating.guide import Reader, blocks
-from tenants.exhaust import new_proxy
+from operating.guide import administrator, blocks, is_for_customers
 
-PAGE = blocks("docs/guide/database-per-customer.md")
+CREATE, *OPERATE = (block for block in blocks("docs/databases.md") if is_for_customers(block[1]))
+PAGE = [CREATE, *blocks("docs/migrations.md"), *OPERATE]
 
 
 def run_alembic(reader, block):
@@ -28,11 +27,7 @@ def run_alembic(reader, block):
 
 
 def the_page(c):
-    admin = harness.started(c)
-    proxy = new_proxy(c, admin, None)
-    reader = Reader(c, admin.node)
-    reader.addresses["localhost:4000"] = proxy.address()
-    reader.env.update(RQLITE_HOST=f"http://{harness.ADMIN}@{proxy.address()}", RQSQL_PASSWORD=harness.ADMIN_PASSWORD)
+    admin, reader = administrator(c)
     shop = admin.within("shop-ann")
     for block in (text for language, text in PAGE if language == "sh"):
         if "alembic" in block:
