@@ -23,7 +23,7 @@ Group.objects.create(name="keepers")
 
 def checksums(r, work, tally):
     v = r.version
-    expected = {"README", r.source.name, r.image.name, r.wheel.name, "rq-%s.tgz" % v, "rq-%s.cdx.json" % v}
+    expected = {"README", r.source.name, r.image.name, r.wheel.name, "rq-%s.tgz" % v, "rq-%s.cdx.json" % v, "rq-%s-manual.tar.gz" % v}
     for architecture in r.architectures:
         expected.add("rq-%s-linux-%s.tar.gz" % (v, architecture))
         for package in ("rq-server", "rq-proxy"):
@@ -47,8 +47,11 @@ def checksums(r, work, tally):
 
 
 def manual(r, work, tally):
-    """Each package has every page, and no link leads to a file that it lacks."""
+    """The site and each package have every page, and no link leads to a file that it lacks."""
     pages = {name.removeprefix("docs/") for name in run("git", "-C", str(ROOT), "ls-tree", "-r", "--name-only", r.commit, "docs").split()}
+    site = {name.partition("/")[2] for name in run("tar", "-tf", str(r.directory / ("rq-%s-manual.tar.gz" % r.version))).split()}
+    missing = {"search.js", *(re.sub(r"\.md$", ".html", page.replace("README", "index")) for page in pages)} - site
+    tally.check(not missing, "the site lacks %s" % sorted(missing)[:10])
     for architecture in r.architectures:
         deb, rpm = work / ("deb-" + architecture), work / ("rpm-" + architecture)
         run("dpkg-deb", "-x", str(r.directory / ("rq-server_%s-1_%s.deb" % (r.version, architecture))), str(deb))
