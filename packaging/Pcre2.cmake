@@ -1,4 +1,4 @@
-# The target rq_pcre2: the engine of REGEXP, as a static library without the JIT compiler (docs/decisions/0240).
+# The target rq_pcre2: the engine of REGEXP, as a static library without the JIT compiler (docs/internals/determinism.md#functions).
 source_prepare(pcre2 pcre2)
 set(pcre2_dir ${CMAKE_BINARY_DIR}/pcre2)
 configure_file(${pcre2}/src/pcre2.h.generic ${pcre2_dir}/include/pcre2.h COPYONLY)
@@ -6,7 +6,7 @@ configure_file(${pcre2}/src/config.h.generic ${pcre2_dir}/config.h COPYONLY)
 configure_file(${pcre2}/src/pcre2_chartables.c.dist ${pcre2_dir}/pcre2_chartables.c COPYONLY)
 
 # PCRE2 10.46 compiles a large character class into lists, and has two bugs there. Old log entries need their results,
-# so each correction first asks common/database/regexp.c (docs/decisions/0310).
+# so each correction first asks common/database/regexp.c (docs/internals/determinism.md#functions).
 file(READ ${pcre2}/src/pcre2_compile_class.c pcre2_class)
 string(PREPEND pcre2_class "int rq_pcre2_corrects_class(void *memory_data);\n")
 function(pcre2_patch old new)

@@ -39,7 +39,7 @@ set(llhttp_locations
   https://github.com/nodejs/llhttp/archive/refs/tags/release/v${llhttp_version}.tar.gz
   https://nodejs.org/dist/v24.18.1/node-v24.18.1.tar.xz) # must include llhttp_version
 
-# Another release can change matches and step counts, so it needs a new feature level (docs/decisions/0240).
+# Another release can change matches and step counts, so it needs a new feature level (docs/internals/determinism.md#functions).
 set(pcre2_version 10.46)
 set(pcre2_files LICENCE.* src/*.generic src/pcre2_*)
 set(pcre2_sha256 bba2cfd11136b722f7b0dc513224d15711ca0688f8ab3355f35ff9fa1efaa915)

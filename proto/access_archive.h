@@ -1,5 +1,5 @@
-/* Users, roles, tokens and JWT keys in an archive of all databases (docs/decisions/0255). The archive has the source
- * cluster's catalog, as catalog_encode() writes it. No I/O. */
+/* Users, roles, tokens and JWT keys in an archive of all databases (docs/internals/backups.md#users). The archive has
+ * the source cluster's catalog, as catalog_encode() writes it. No I/O. */
 #ifndef RQ_PROTO_ACCESS_ARCHIVE_H
 #define RQ_PROTO_ACCESS_ARCHIVE_H
 

@@ -1,5 +1,5 @@
 /* Body of a log record of kind DIGEST: each store digests this piece of its content, as it is right behind
- * this entry, and the nodes compare (docs/decisions/0023). It changes nothing, and a build that
+ * this entry, and the nodes compare (docs/internals/repair.md#comparison). It changes nothing, and a build that
  * doesn't know it passes over it.
  *
  *   0  u32 version, 1      4  u32 rows, at most      8  u32 bytes, at most

@@ -1,6 +1,6 @@
 /* The error codes that clients see: "code" of a failed statement or request, "extended_code" in typed results and
- * Hrana, and the header X-Rq-Error. docs/errors.md and docs/openapi.yaml list them, and the lint compares both with
- * this file.
+ * Hrana, and the header X-Rq-Error. docs/reference/errors.md and docs/openapi.yaml list them, and the lint compares
+ * both with this file.
  *
  * Names are part of the API and never change. Only names are sent or stored, so a row may be added anywhere.
  * Idempotency records contain them: giving a statement of a log entry another code needs a new SQL level (record.h). */

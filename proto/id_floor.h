@@ -1,6 +1,6 @@
-/* Floors for generated ids (docs/decisions/0330). A step of a concurrent transaction has one for each table that it
- * inserts into. Every node then generates the greater of the floor and SQLite's own choice, so ids rise in log order
- * whatever the floors are. Any thread may call. */
+/* Floors for generated ids (docs/internals/transactions.md#concurrency). A step of a concurrent transaction has one for
+ * each table that it inserts into. Every node then generates the greater of the floor and SQLite's own choice, so ids
+ * rise in log order whatever the floors are. Any thread may call. */
 #ifndef RQ_PROTO_ID_FLOOR_H
 #define RQ_PROTO_ID_FLOOR_H
 

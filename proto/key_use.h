@@ -1,5 +1,5 @@
 /* Who sent an Idempotency-Key, and with which request. From SQL_RULES_0_4 on, the idempotency record keeps this for the
- * first request, and later ones are compared with it (docs/decisions/0114). */
+ * first request, and later ones are compared with it (docs/internals/retries.md#keys). */
 #ifndef RQ_PROTO_KEY_USE_H
 #define RQ_PROTO_KEY_USE_H
 

@@ -1,4 +1,4 @@
-/* Entries that no node applies, by agreement (hazard 3, docs/decisions/0025): the body of a
+/* Entries that no node applies, by agreement (hazard 3, docs/internals/repair.md#poison-entries): the body of a
  * RECORD_CONTROL that says so, and the list of all in a log.
  *
  *   0  u32 what: 1, left out   4  u32 why: 0, it ends the store; 1, no disk has room for it   8  u64 index of the entry

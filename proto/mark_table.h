@@ -1,5 +1,6 @@
-/* The recent outcome marks of all databases of one node, and cursors that read what is new (decision 0225). The store
- * has one table, and consensus has one for each member. No I/O; one thread at a time.
+/* The recent outcome marks of all databases of one node, and cursors that read what is new
+ * (docs/internals/repair.md#comparison). The store has one table, and consensus has one for each member. No I/O; one
+ * thread at a time.
  *
  * A missing mark only delays a comparison, so a table drops marks when it is full or out of memory. */
 #ifndef RQ_PROTO_MARK_TABLE_H

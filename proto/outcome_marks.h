@@ -1,7 +1,7 @@
 /* Where nodes compare what their entries came to. Each keeps a running hash over
  * the outcomes of all entries; at some entries, the same on every node, it is
  * noted. Which ones follows from the log alone, so that they are the same whatever
- * the borders of batches, restarts and snapshots (docs/decisions/0023). Pure. */
+ * the borders of batches, restarts and snapshots (docs/internals/repair.md#comparison). Pure. */
 #ifndef RQ_PROTO_OUTCOME_MARKS_H
 #define RQ_PROTO_OUTCOME_MARKS_H
 

@@ -13,7 +13,8 @@ typedef struct session_notes {
         uint64_t epoch, index;   /* what it has seen (hazard 33) */
         int64_t last_insert_id, changes, total_changes;
         uint32_t said, on;       /* settings, as bits of 1 << request_setting */
-        uint32_t guard;          /* of its unused PRAGMA foreign_keys=OFF (docs/decisions/0300); 0: there is none */
+        uint32_t guard;          /* of its unused PRAGMA foreign_keys=OFF; 0: there is none
+                                  * (docs/internals/sessions.md#cascade-guard) */
         uint32_t unknown;        /* a write or its answer was lost, and with it these numbers: SESSION_LOST_... */
         uint64_t temporary;      /* by this number a store keeps its temporary tables; 0: it has none */
         uint64_t database;       /* the number of its database (database_mark.h) */

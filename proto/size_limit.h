@@ -1,5 +1,6 @@
-/* What a write adds to a database, as far as that is known before it runs (decision 0226). Any thread may call.
- * Sizes are lower bounds, so that a database's own dump always fits its limit. They never affect an outcome. */
+/* What a write adds to a database, as far as that is known before it runs (docs/internals/databases.md#size-limits).
+ * Any thread may call. Sizes are lower bounds, so that a database's own dump always fits its limit. They never affect
+ * an outcome. */
 #ifndef RQ_PROTO_SIZE_LIMIT_H
 #define RQ_PROTO_SIZE_LIMIT_H
 

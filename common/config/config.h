@@ -24,7 +24,7 @@ typedef enum rq_config_action {
         RQ_CONFIG_DONE,    /* --version, --help or --print-config was done: exit with 0 */
 } rq_config_action;
 
-/* Exit codes of all programs, documented in docs/processes.md. */
+/* Exit codes of all programs, documented in docs/operations.md. */
 enum {
         RQ_EXIT_OK      = 0,
         RQ_EXIT_FAILURE = 1,  /* a failure at run time; a supervisor should restart the program */

@@ -1,4 +1,5 @@
-/* SQL's REGEXP, with PCRE2. Its work counts as steps, equally on every node (docs/decisions/0240). */
+/* SQL's REGEXP, with PCRE2. Its work counts as steps, equally on every node
+ * (docs/internals/determinism.md#functions). */
 #ifndef RQ_DATABASE_REGEXP_H
 #define RQ_DATABASE_REGEXP_H
 
@@ -6,8 +7,8 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-/* Version 0.5 miscompiled some large classes, and its log entries must keep those results (docs/decisions/0310).
- * Connections on several threads may share one of these. */
+/* Version 0.5 miscompiled some large classes, and its log entries must keep those results
+ * (docs/internals/determinism.md#functions). Connections on several threads may share one of these. */
 typedef struct regexp_rules {
         atomic_bool is_legacy;     /* compile such a class as version 0.5 did */
         atomic_bool saw_affected;  /* set whenever such a class is compiled; only the owner clears it */

@@ -1,5 +1,5 @@
 /* Each connection has a socket of its own, which is closed when libzmq's monitor reports the end of the connection or
- * a failed attempt. Closing it discards its queue. Decision 0145 gives the reasons. */
+ * a failed attempt. Closing it discards its queue. See docs/decisions/0040-zeromq-on-our-loop.md gives the reasons. */
 #include "ipc/ipc_dealer.h"
 
 #include <pthread.h>

@@ -1,5 +1,5 @@
 /* Names of all journal fields and of the MESSAGE_IDs of the events that an
- * operator acts on, each once. docs/logging.md lists them, systemd/rq.catalog
+ * operator acts on, each once. docs/monitoring.md#logs lists them, systemd/rq.catalog
  * explains them to journalctl -x; tests/lint compares the three. */
 #ifndef RQ_LOG_FIELDS_H
 #define RQ_LOG_FIELDS_H

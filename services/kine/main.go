@@ -28,7 +28,7 @@ var version = "unreleased" // build-package sets it
 
 const (
 	// The API server asks a newer etcd for its progress, and then lists from its own cache. kine sends that answer beside
-	// the events, in no order with them. With this version the API server lists from the database (decision 0098).
+	// the events, in no order with them. With this version the API server lists from the database (docs/internals/tools.md#rq-kine).
 	etcdVersion = "3.5.12"
 	// etcd's limit for a request, and its margin.
 	requestBytes = 2 << 20
@@ -73,7 +73,7 @@ func serve(stopped context.Context, s *settings.Settings) error {
 		scheme, options = "https", append(options, grpc.Creds(credentials.NewTLS(config)))
 	}
 	// The port opens before rq is asked, so a client's connection waits in the backlog during an election.
-	// Each refused connection would lengthen gRPC's backoff (decision 0130).
+	// Each refused connection would lengthen gRPC's backoff (docs/internals/tools.md#rq-kine).
 	listener, err := net.Listen("tcp", s.Listen)
 	if err != nil {
 		return fmt.Errorf("%w. Stop the program that has the port, or choose another one with -listen", err)

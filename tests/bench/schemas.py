@@ -15,7 +15,7 @@ from session.hrana import Stream
 from session.transactions import Transaction
 
 SMALL, LARGE, OPEN = 200, 2000, 64
-# The target for the ratio of the two schemas; None: a write that uses a temporary table still parses the schema (decision 0181).
+# The target for the ratio of the two schemas; None: a write that uses a temporary table still parses the schema (docs/internals/sessions.md#spares).
 STATEMENTS = {
     "SELECT count(*) FROM scratch": 1.5,
     "UPDATE scratch SET v = v + 1": 1.5,

@@ -1,4 +1,4 @@
-"""Attributes each slow Kubernetes write to causes that are measured independently of it (docs/decisions/0130)."""
+"""Attributes each slow Kubernetes write to causes that are measured independently of it (docs/internals/tools.md#rq-kine)."""
 
 import contextlib
 import glob

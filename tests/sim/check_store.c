@@ -25,7 +25,8 @@ static void check_fate(world *w, const sim_node *n, raft_index index, committed_
         const bool differs = entry->fate != FATE_OPEN && entry->fate != fate;
         if (omitted && entry->fate != fate)
                 entry->removed = removed_holders(w, index);
-        /* Nobody asks a removed node, so it may finish the entry after the members have left it out (decision 0025). */
+        /* Nobody asks a removed node, so it may finish the entry after the members have left it out
+         * (docs/internals/repair.md#poison-entries). */
         if (differs && !omitted && (entry->removed >> n->number & 1) != 0) {
                 w->checks.spread = true;
                 return;

@@ -10,8 +10,8 @@
 enum {
         EVERY_US = 20000,
         RESTART_US = 1200000, /* between the starts of a crash loop, by the nodes' clocks */
-        /* Who is away for longer may have moved: then a copy can't be told from the node (decision
-         * 0015). By the clock of production's functions. */
+        /* Who is away for longer may have moved: then a copy can't be told from the node
+         * (docs/internals/membership.md#copies). By the clock of production's functions. */
         AWAY_US = 9000000,
 };
 

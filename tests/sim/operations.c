@@ -194,7 +194,8 @@ static bool roll_back(world *w) {
         operator_switch_off(w, n);
         shadow_retire(w, n);
         n->outside = true;
-        n->starts_left = PEER_START_EARLIER; /* after more starts, nobody could tell (decision 0015) */
+        /* After more starts, nobody could tell (docs/internals/membership.md#copies). */
+        n->starts_left = PEER_START_EARLIER;
         (void) disk_free(n->disk);
         n->disk = RQ_TAKE(o->copy, NULL);
         store_lose(w, n, 0, "its disk is restored from a copy");

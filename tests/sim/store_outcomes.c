@@ -1,6 +1,6 @@
-/* What entries come to, and what stores say of it, so that nodes compare (docs/decisions/0023). In some seeds
- * some writes come to something else on one node, as with another processor: to another value, and every other time the
- * write itself says something else, too. */
+/* What entries come to, and what stores say of it, so that nodes compare (docs/internals/repair.md#comparison). In some
+ * seeds some writes come to something else on one node, as with another processor: to another value, and every other
+ * time the write itself says something else, too. */
 #include "base/assert.h"
 #include "base/assert.h"
 #include "base/checksum.h"

@@ -17,7 +17,7 @@ storage:
   whenScaled: Retain
   whenDeleted: Retain   # when the release is removed
 
-# The limit must exceed rq's own limits, which add up to about 1.6 GiB by default (docs/limits.md). Otherwise Kubernetes kills
+# The limit must exceed rq's own limits, which add up to about 1.6 GiB by default (docs/reference/limits.md). Otherwise Kubernetes kills
 # the node where rq would have refused a request.
 resources:
   requests: {cpu: 250m, memory: 512Mi}

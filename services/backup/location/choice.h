@@ -1,5 +1,5 @@
-/* Chooses the backup to restore, in a location that several clusters may have written to (docs/decisions/0210).
- * Blocks. */
+/* Chooses the backup to restore, in a location that several clusters may have written to
+ * (docs/internals/backups.md#order). Blocks. */
 #ifndef RQ_BACKUP_CHOICE_H
 #define RQ_BACKUP_CHOICE_H
 

@@ -1,5 +1,5 @@
 /* A restore to any point in time takes the newest access catalog of the backup, so that what was revoked stays
- * revoked (docs/decisions/0171). Blocks. */
+ * revoked (docs/internals/backups.md#users). Blocks. */
 #ifndef RQ_BACKUP_NEWEST_ACCESS_H
 #define RQ_BACKUP_NEWEST_ACCESS_H
 

@@ -1,5 +1,5 @@
 /* A purge deletes the grants on its database, so the newest access catalog of a backup has none for a database that a
- * restore brings back. This finds the grants as they were at the purge (docs/decisions/0171). No I/O. */
+ * restore brings back. This finds the grants as they were at the purge (docs/internals/backups.md#users). No I/O. */
 #ifndef RQ_BACKUP_PURGED_GRANTS_H
 #define RQ_BACKUP_PURGED_GRANTS_H
 

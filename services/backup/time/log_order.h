@@ -1,4 +1,4 @@
-/* Orders backups without trusting their dates (docs/decisions/0320). No I/O. */
+/* Orders backups without trusting their dates (docs/internals/backups.md#order). No I/O. */
 #ifndef RQ_BACKUP_LOG_ORDER_H
 #define RQ_BACKUP_LOG_ORDER_H
 

@@ -1,4 +1,5 @@
-/* A client profile: a file with a cluster's nodes, its CA and credentials (decision 0263). */
+/* A client profile: a file with a cluster's nodes, its CA and credentials
+ * (docs/internals/packaging.md#installation). */
 #ifndef RQ_CLIENT_SESSION_PROFILE_H
 #define RQ_CLIENT_SESSION_PROFILE_H
 

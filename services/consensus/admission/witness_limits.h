@@ -1,6 +1,7 @@
 /* Refuses writes that the witness could not take. A full node may fail while a write is not known to be committed.
  * Then the witness must take the write, or nothing after it can be committed. So the limit of its memory applies even
- * while both full nodes are up (docs/decisions/0156). The limits of its log apply only while writes depend on it. */
+ * while both full nodes are up (docs/internals/membership.md#witness). The limits of its log apply only while writes
+ * depend on it. */
 #ifndef RQ_CONSENSUS_WITNESS_LIMITS_H
 #define RQ_CONSENSUS_WITNESS_LIMITS_H
 

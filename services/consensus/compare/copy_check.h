@@ -1,6 +1,6 @@
-/* Verifies this node's database while it is an unverified copy (docs/decisions/0123). As soon as an independent
- * database can be reached, the node compares all rows. If they agree, the database gets a vote of its own. This
- * part has no deadline: those of divergence.h and of a running comparison suffice. */
+/* Verifies this node's database while it is an unverified copy (docs/internals/repair.md#verification). As soon as an
+ * independent database can be reached, the node compares all rows. If they agree, the database gets a vote of its own.
+ * This part has no deadline: those of divergence.h and of a running comparison suffice. */
 #ifndef RQ_CONSENSUS_COPY_CHECK_H
 #define RQ_CONSENSUS_COPY_CHECK_H
 

@@ -1,4 +1,4 @@
-/* Compares the content of the nodes' databases, one piece at a time (docs/decisions/0023). The
+/* Compares the content of the nodes' databases, one piece at a time (docs/internals/repair.md#comparison). The
  * leader puts an entry into the log that names a piece. Each store digests that piece as it is
  * right after the entry. Each node then compares what all of them say (divergence.h). Every node
  * knows from its own store where the next piece begins, so that another leader can continue there. If

@@ -1,5 +1,5 @@
 /* Notices nodes that compute other outcomes, and has the one that is wrong replace its database (hazard 28,
- * docs/decisions/0023).
+ * docs/internals/repair.md#comparison).
  *
  * Each member tells all others the marks of its databases, and each judges by itself. The leader
  * says which member replaces it, one at a time. That member does so if it sees the same: a strict

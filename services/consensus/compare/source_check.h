@@ -1,7 +1,8 @@
-/* Verifies the leader's database before it is sent as a snapshot (docs/decisions/0123). A copy counts as a vote of its
- * own when nodes compare their content, so a wrong database would outvote a healthy one. While a member needs a
- * snapshot, the leader compares its content with that of the members that are up to date, and sends nothing if they
- * dispute it. If no independent database can confirm it, the snapshot is marked as unverified: see copy_check.h. */
+/* Verifies the leader's database before it is sent as a snapshot (docs/internals/repair.md#verification). A copy counts
+ * as a vote of its own when nodes compare their content, so a wrong database would outvote a healthy one. While a
+ * member needs a snapshot, the leader compares its content with that of the members that are up to date, and sends
+ * nothing if they dispute it. If no independent database can confirm it, the snapshot is marked as unverified: see
+ * copy_check.h. */
 #ifndef RQ_CONSENSUS_SOURCE_CHECK_H
 #define RQ_CONSENSUS_SOURCE_CHECK_H
 

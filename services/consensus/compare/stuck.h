@@ -1,5 +1,5 @@
 /* An entry that a store can't get past. Each member tells its leader, and the leader asks the
- * others. Then one of two things happens (core/obstacles.h, docs/decisions/0025). Either all nodes
+ * others. Then one of two things happens (core/obstacles.h, docs/internals/repair.md#poison-entries). Either all nodes
  * leave the entry out, by a record of the log. Or the entry stands, and the store gets another
  * node's database. */
 #ifndef RQ_CONSENSUS_STUCK_H

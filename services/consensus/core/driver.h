@@ -146,7 +146,7 @@ rq_err driver_configure(driver *d, const membership *members);
 /* Appends an entry without an effect, if this node leads and its log has room. */
 void driver_append_barrier(driver *d);
 
-/* --- an entry that nobody can apply: docs/decisions/0025 -------------------------- */
+/* --- an entry that nobody can apply: docs/internals/repair.md#poison-entries -------------------------- */
 
 /* Whether this leader is certain that a member has never had the entry. That is so if the entry is
  * of the leader's own term, and was never sent to the member. */
@@ -160,7 +160,7 @@ rq_err driver_leave_out(driver *d, raft_index index, bool for_room);
  * compacted. Borrowed until the next turn or message. */
 const left_outs *driver_left_out(const driver *d);
 
-/* --- what clients may have seen: docs/decisions/0122 ------------------------------ */
+/* --- what clients may have seen: docs/internals/reads.md#horizon ------------------------------ */
 
 /* The last entry that any store of this node, running or past, can have applied from this node's log and made visible.
  * store_bound: what the running store says of itself; UINT64_MAX: unknown. */

@@ -1,4 +1,4 @@
-/* Entries that nobody can apply (docs/decisions/0025). A record behind such an entry says so, and
+/* Entries that nobody can apply (docs/internals/repair.md#poison-entries). A record behind such an entry says so, and
  * no store may get the entry before its node knows the record. */
 #include "base/assert.h"
 #include "core/driver_state.h"
@@ -50,7 +50,7 @@ rq_err driver_leave_out(driver *d, raft_index index, bool for_room) {
  * this leader's store hasn't.
  *
  * The same holds while a configuration isn't committed. It may be replaced, and no later leader would
- * know to ask the nodes that it added what they have applied (decision 0122). */
+ * know to ask the nodes that it added what they have applied (docs/internals/reads.md#horizon). */
 raft_index driver_commit_for(const driver *d, raft_index commit, raft_index known) {
         if (known < raft_trail_of(d->raft)->base_index)
                 return 0;

@@ -1,4 +1,4 @@
-/* Decides what becomes of an entry that some store can't get past (docs/decisions/0025). The leader
+/* Decides what becomes of an entry that some store can't get past (docs/internals/repair.md#poison-entries). The leader
  * decides, by what the members say of the entry. Pure.
  *
  * Each member gets the entry anyway, and either has applied it or is stuck at it for good. So what

@@ -1,5 +1,5 @@
 /* Tells which members agree: it compares the marks of each database's running hash of outcomes. Pure;
- * docs/decisions/0023 has the reasons. A member can only spoil its own marks. A verdict on a node
+ * docs/internals/repair.md#comparison has the reasons. A member can only spoil its own marks. A verdict on a node
  * needs a strict majority of all voters that have said the same.
  *
  * A database and its unverified copies are one lineage, and count once: see outcomes_is_majority(). */

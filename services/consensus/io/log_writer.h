@@ -3,7 +3,7 @@
  * rules of Raft.
  *
  * While several clients write, it waits for as many entries as were just under way, but only until
- * a millisecond after the last batch began (decision 0105). A lone client doesn't wait.
+ * a millisecond after the last batch began (docs/internals/log.md#group-commit). A lone client doesn't wait.
  *
  * A full disk stalls the writer until there is space again. Meanwhile it still gives back the
  * segments that it is told to drop. With log_writer_admits() the caller can refuse entries before

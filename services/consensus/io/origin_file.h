@@ -1,5 +1,5 @@
-/* The file "origin": this node's database is an unverified copy of another node's (docs/decisions/0123). Without the
- * file, the database is independent.
+/* The file "origin": this node's database is an unverified copy of another node's
+ * (docs/internals/repair.md#verification). Without the file, the database is independent.
  *
  *   0 u32 magic "rqO1"   4 u16 version   6 u16 0   8 u32 origin, not 0   12 u32 CRC-32C of bytes 0 to 11 */
 #ifndef RQ_CONSENSUS_IO_ORIGIN_FILE_H

@@ -1,6 +1,6 @@
 /* *promises*: how far the logs of other members were durable, and in which term they last voted, as
  * this node had heard when it was stopped. A member that later comes with less runs on an older
- * copy of its folder (decision 0015). Only an orderly stop writes the file. A promise that is
+ * copy of its folder (docs/internals/membership.md#copies). Only an orderly stop writes the file. A promise that is
  * missing here is demanded of no member.
  *
  *   0 u32 magic "rqP1"   4 u16 version   6 u16 p, promises

@@ -1,6 +1,6 @@
 /* *starts*: how often this folder's node was started, and which starts of other nodes this node has
  * seen. A folder that is put back from an old copy has forgotten what its node has promised since.
- * By its starts the other nodes tell it from the one that they know (decision 0015).
+ * By its starts the other nodes tell it from the one that they know (docs/internals/membership.md#copies).
  *
  *   0 u32 magic "rqS1"   4 u16 version   6 u16 flags (bit 0: is an old copy; bit 1: to be set aside)
  *   8 16 bytes disk uuid, whose starts these are

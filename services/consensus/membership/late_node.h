@@ -1,6 +1,6 @@
-/* Protects the log of a node that starts after the other nodes of a peers.json have elected a leader (decision 0093).
- * Its last entries may have been acknowledged although it doesn't know that they are committed. If the new leader lacks
- * them, this node refuses to follow, and raises the alarm log_ahead. */
+/* Protects the log of a node that starts after the other nodes of a peers.json have elected a leader
+ * (docs/internals/membership.md#recovery). Its last entries may have been acknowledged although it doesn't know that
+ * they are committed. If the new leader lacks them, this node refuses to follow, and raises the alarm log_ahead. */
 #ifndef RQ_CONSENSUS_LATE_NODE_H
 #define RQ_CONSENSUS_LATE_NODE_H
 

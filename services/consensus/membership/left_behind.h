@@ -4,7 +4,8 @@
  * cluster. That is in a file, and ends when the node joins the new cluster, or is recovered itself.
  *
  * A node believes it only on a connection that it has made itself to an address where its cluster has a member. A copy
- * of a member's directory that somebody recovers elsewhere has the same ids and knows the same (decision 0056). */
+ * of a member's directory that somebody recovers elsewhere has the same ids and knows the same
+ * (docs/internals/membership.md#recovery). */
 #ifndef RQ_CONSENSUS_LEFT_BEHIND_H
 #define RQ_CONSENSUS_LEFT_BEHIND_H
 

@@ -1,6 +1,6 @@
 /* Tells a member from an old copy of its data directory, which has forgotten some of what the member promised and must
- * not vote (decision 0015). This node writes down each start of its own and what it saw of the other members' starts;
- * the rules of comparing them are in membership/starts.h. */
+ * not vote (docs/internals/membership.md#copies). This node writes down each start of its own and what it saw of the
+ * other members' starts; the rules of comparing them are in membership/starts.h. */
 #ifndef RQ_CONSENSUS_OLD_COPIES_H
 #define RQ_CONSENSUS_OLD_COPIES_H
 

@@ -215,7 +215,8 @@ static bool has_heard_of(const log_io *io, int dir_fd, const rq_uuid *cluster_id
 }
 
 /* Skips the terms that the old cluster may have had without this node. Otherwise a node that comes late could have
- * another entry under the same index and term as the new leader, and take it for the same (decision 0093). */
+ * another entry under the same index and term as the new leader, and take it for the same
+ * (docs/internals/membership.md#recovery). */
 static rq_err skip_terms(founding *f) {
         hardstate state = f->hardstate;
         /* Round, so that all nodes come to the same. */

@@ -1,6 +1,6 @@
 /* Judges members' starts. A node that says HELLO may be the one whose promises count. Or it may run
  * on an old copy of that node's folder, which has forgotten some of the promises and must not vote
- * (decision 0015). What this node has seen of a member is on its disk before the member's
+ * (docs/internals/membership.md#copies). What this node has seen of a member is on its disk before the member's
  * connection counts. */
 #ifndef RQ_CONSENSUS_STARTS_H
 #define RQ_CONSENSUS_STARTS_H

@@ -1,6 +1,6 @@
 /* Two runs of one disk at the same time: a copy of a node's directory was started elsewhere on the
  * same network. The run that a member is connected with stays the node as long as it lives, and
- * another one isn't let in (decision 0015).
+ * another one isn't let in (docs/internals/membership.md#copies).
  *
  * That it lives is proved by a response: a member asks it after the other one has come. If it responds
  * then, both run. A node that was restarted can't be taken for two: its earlier run ended before. */

@@ -1,7 +1,7 @@
 /* The read horizon: an index beyond which no store of the cluster has made anything of one database visible. A store
  * whose writer is busy with a long entry requests it, and serves weak and linearizable reads at that index instead of
- * the commit index (docs/decisions/0122, 0166). The leader determines it by polling all members. Any message may be
- * lost: the store repeats its request. */
+ * the commit index (docs/internals/reads.md#horizon). The leader determines it by polling all members. Any message may
+ * be lost: the store repeats its request. */
 #ifndef RQ_CONSENSUS_HORIZON_H
 #define RQ_CONSENSUS_HORIZON_H
 

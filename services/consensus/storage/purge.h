@@ -1,6 +1,6 @@
 /* Erases entries from the directory: after `history forget` or the purge of a database, and twice within -history-time
  * while the cluster keeps a history. A purge continues the log in a file of zeros, and deletes each older segment as
- * soon as nobody needs it. Also deletes quarantined files. Decision 0103. */
+ * soon as nobody needs it. Also deletes quarantined files. See docs/internals/history.md#erasure. */
 #ifndef RQ_CONSENSUS_PURGE_H
 #define RQ_CONSENSUS_PURGE_H
 

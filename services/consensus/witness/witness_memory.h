@@ -1,4 +1,4 @@
-/* Relates the size of a write to the memory that a witness needs for it (docs/decisions/0156). */
+/* Relates the size of a write to the memory that a witness needs for it (docs/internals/membership.md#witness). */
 #ifndef RQ_CONSENSUS_NODE_WITNESS_MEMORY_H
 #define RQ_CONSENSUS_NODE_WITNESS_MEMORY_H
 

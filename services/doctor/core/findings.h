@@ -14,9 +14,9 @@ typedef enum finding_state {
 } finding_state;
 enum { FINDING_STATES = 4 };
 
-/* What is critical here must be seen in rqctl status, the console, the journal and the metrics, too (decision 0060). So
- * a check names the alarm of services/gateway/alarms by which a node that runs says the same, and lint looks that up.
- * Two other words are allowed:
+/* What is critical here must be seen in rqctl status, the console, the journal and the metrics, too
+ * (docs/internals/tools.md#alarms). So a check names the alarm of services/gateway/alarms by which a node that runs
+ * says the same, and lint looks that up. Two other words are allowed:
  * - node_down: it can only be found while the node doesn't answer. The other members raise member_away then.
  * - own_arguments: it is about the words that rqd doctor was given, not about the node. */
 #define CRITICAL_AS(alarm) FINDING_CRITICAL

@@ -32,7 +32,7 @@ static const char *starts_without(const rq_config *config, const char *line) {
                                                                           : NULL;
 }
 
-/* A note, so that the exit status stays as it was (decision 0178). */
+/* A note, so that the exit status stays as it was (docs/internals/tools.md#alarms). */
 static void note_unknown_keys(findings *f, const char *line) {
         static const char mark[] = " warning: ";
         const char *text = strstr(line, mark);

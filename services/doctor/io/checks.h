@@ -26,7 +26,7 @@ void check_host(findings *f, const rq_config *config);
 void check_ports(findings *f, const rq_config *config, const own_node *own, const json_t *status);
 
 /* Can other machines reach the Raft port without a certificate? That is a warning only if the status shows access
- * control enabled, because version 0.3 exited with 0 (decision 0178). */
+ * control enabled, because version 0.3 exited with 0 (docs/internals/tools.md#alarms). */
 void check_peers(findings *f, const rq_config *config, const json_t *status);
 
 /* What a node that runs says of itself. */

@@ -7,7 +7,7 @@
  *   DELETE /db/tx/NAME         rolls it back
  *
  * Only the store remembers such a transaction. Each request restores a session from the name, issues one command, and
- * passes the result on as it is (docs/decisions/0090). */
+ * passes the result on as it is (docs/internals/sessions.md#protocols). */
 #include <stdlib.h>
 
 #include "api/ending.h"

@@ -1,5 +1,5 @@
-/* JSON Web Tokens that are signed with Ed25519, with libSQL's claims (decision 0175). A claim can only narrow what the
- * key's role grants, and a token with a claim that is not understood is refused. No I/O, no clock. */
+/* JSON Web Tokens that are signed with Ed25519, with libSQL's claims (docs/internals/access.md#jwts). A claim can only
+ * narrow what the key's role grants, and a token with a claim that is not understood is refused. No I/O, no clock. */
 #ifndef RQ_GATEWAY_JWT_H
 #define RQ_GATEWAY_JWT_H
 

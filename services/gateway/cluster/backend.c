@@ -462,7 +462,7 @@ static void send_waiting(gateway *gw) {
         }
 }
 
-/* --- writes whose link to consensus broke (docs/decisions/0007) ---------------- */
+/* --- writes whose link to consensus broke (docs/internals/log.md#lost-links) ---------------- */
 
 /* The answer of a strong read has come. Writes from before its break of the link have their answers
  * by now, or never were in the log. */

@@ -153,8 +153,9 @@ bool backend_may_be_stale(const exchange *ex) {
                read_level_of(ex->params.level) != READ_LINEARIZABLE;
 }
 
-/* Chooses what the read waits for during a long write (decision 0122). A query is ordered before a write that nobody
- * can have seen. Backups, past states and the gateway's own reads refer to positions in the log, and wait for it. */
+/* Chooses what the read waits for during a long write (docs/internals/reads.md#horizon). A query is ordered before a
+ * write that nobody can have seen. Backups, past states and the gateway's own reads refer to positions in the log, and
+ * wait for it. */
 static message_wait wait_of(const exchange *ex) {
         const params *p = &ex->params;
         if (ex->op->checks_readiness)

@@ -1,6 +1,6 @@
 /* What goes into the log with an Idempotency-Key. Its deadline and attempt keep a late copy of the request from writing
- * (docs/decisions/0151). Its fingerprint comes back with the stored response, and reveals a key that is sent again with
- * a different request (proto/key_use.h). */
+ * (docs/internals/retries.md#deadlines). Its fingerprint comes back with the stored response, and reveals a key that is
+ * sent again with a different request (proto/key_use.h). */
 #ifndef RQ_GATEWAY_IDEMPOTENCY_H
 #define RQ_GATEWAY_IDEMPOTENCY_H
 

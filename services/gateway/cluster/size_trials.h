@@ -1,7 +1,7 @@
 /* Above a database's size limit, a write that may add data is first tried on a view at this node's store, and is
- * proposed if the view hasn't grown (docs/decisions/0357). A database has one such write at a time, from its trial to
- * its result, unless it must wait for a transaction. So each trial sees the previous write, and a database occupies one
- * thread of the store. */
+ * proposed if the view hasn't grown (docs/internals/databases.md#size-limits). A database has one such write at a time,
+ * from its trial to its result, unless it must wait for a transaction. So each trial sees the previous write, and a
+ * database occupies one thread of the store. */
 #ifndef RQ_GATEWAY_SIZE_TRIALS_H
 #define RQ_GATEWAY_SIZE_TRIALS_H
 

@@ -1,15 +1,16 @@
 /* Orders this node's writes to a database so that transactions rarely conflict. Only waiting and the choice of ids
- * depend on this component: the log alone decides whether a transaction commits (docs/decisions/0041).
+ * depend on this component: the log alone decides whether a transaction commits
+ * (docs/internals/transactions.md#commit).
  *
  *   writer                      before it runs                        before its entry is proposed
  *   --------------------------  ------------------------------------  -----------------------------------------
  *   plain write                                                       waits for the lock's release. An insert
  *                                                                     also joins the commit queue, if there is one
  *   deferred transaction        takes the lock briefly at a           waits for the lock's release
- *                               contended insert (decision 0180)
+ *                               contended insert (docs/internals/transactions.md#contention)
  *   immediate transaction       takes the lock
  *   concurrent transaction      at its first insert, waits for the    waits for earlier members of the queue
- *   (decision 0330)             lock's release and joins the queue
+ *   (docs/internals/transactions.md#concurrency)             lock's release and joins the queue
  *
  * A concurrent transaction takes the lock instead at a follower, for a schema change, and after conflicts. The lock's
  * holder starts when the queue is drained.

@@ -1,5 +1,5 @@
-/* The commit queue of one database (docs/decisions/0330): it gives concurrent transactions different ids, and orders
- * their commits by those ids. It has no I/O, and the caller provides the time.
+/* The commit queue of one database (docs/internals/transactions.md#concurrency): it gives concurrent transactions
+ * different ids, and orders their commits by those ids. It has no I/O, and the caller provides the time.
  *
  * A member gets a place at its first insert. For each table, its floor lies above the ids that earlier members have
  * generated, or will probably generate. Its entry is proposed after those of the earlier members that share a table

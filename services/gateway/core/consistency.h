@@ -1,5 +1,5 @@
 /* Read levels: what a client asks for, and which way a read goes on a node with a given role.
- * docs/http-api.md, Reads, says what a level costs and promises. */
+ * docs/http-api.md#reads-and-consistency-levels, says what a level costs and promises. */
 #ifndef RQ_GATEWAY_CONSISTENCY_H
 #define RQ_GATEWAY_CONSISTENCY_H
 

@@ -1,5 +1,5 @@
 /* The query string. It is parsed and checked as a whole before anything else of a request is looked
- * at, in the same way for every path (docs/http-api.md, Query parameters). Keys are case-sensitive.
+ * at, in the same way for every path (docs/reference/http-api.md#query-parameters). Keys are case-sensitive.
  * Of several values the first counts. A flag is set by its presence, whatever its value. Unknown
  * keys are ignored, and noted for core/param_warnings.h. */
 #ifndef RQ_GATEWAY_PARAMS_H

@@ -1,6 +1,6 @@
 /* Which paths and methods are answered, and who may ask. Knows nothing of bodies and parameters.
  * The table of all routes is in api/endpoints.c. Matching is literal and case-sensitive, and no
- * path is cleaned. Most paths match as prefixes (docs/http-api.md, Paths). */
+ * path is cleaned. Most paths match as prefixes (docs/reference/http-api.md#paths). */
 #ifndef RQ_GATEWAY_ROUTE_H
 #define RQ_GATEWAY_ROUTE_H
 

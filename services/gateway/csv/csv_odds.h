@@ -1,5 +1,5 @@
 /* Weighs whether the first line of a CSV file names the columns, where no rule tells (csv_header.h): a row looks like
- * the rows below it, and names don't (decision 0038). */
+ * the rows below it, and names don't (docs/internals/loads.md#csv-and-json). */
 #ifndef RQ_GATEWAY_CSV_ODDS_H
 #define RQ_GATEWAY_CSV_ODDS_H
 

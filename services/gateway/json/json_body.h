@@ -1,5 +1,5 @@
 /* Makes statements (messages/statement.h) of a request body in JSON, piece by piece as it comes from the
- * socket. docs/http-api.md, Request bodies, says what is accepted and how the rest is answered. It
+ * socket. docs/reference/http-api.md#request-bodies, says what is accepted and how the rest is answered. It
  * never holds the body, only the string that is being read and the statements so far. */
 #ifndef RQ_GATEWAY_JSON_BODY_H
 #define RQ_GATEWAY_JSON_BODY_H

@@ -1,4 +1,5 @@
-/* Applies a database's size limit to a load, before its last chunk is proposed (decision 0226). */
+/* Applies a database's size limit to a load, before its last chunk is proposed
+ * (docs/internals/databases.md#size-limits). */
 #ifndef RQ_GATEWAY_LOAD_LIMIT_H
 #define RQ_GATEWAY_LOAD_LIMIT_H
 

@@ -2,7 +2,7 @@
  * a transaction. It has an exchange of its own, and the client's exchange is held meanwhile.
  *
  * A transaction is at this node's store. Its changes are private until COMMIT, which proposes all of its statements as
- * one log entry (docs/decisions/0041). */
+ * one log entry (docs/internals/transactions.md#commit). */
 #ifndef RQ_GATEWAY_CALLS_H
 #define RQ_GATEWAY_CALLS_H
 

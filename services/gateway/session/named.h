@@ -3,7 +3,7 @@
  *
  * A stream is a series of requests by one client. A transaction that a stream begins is owned by it for as long as it
  * stays open. Other requests never run in that transaction: reads run outside of it, and everything else waits. Any
- * other transaction is shared by all requests (docs/decisions/0113). */
+ * other transaction is shared by all requests (docs/internals/sessions.md#session-urls). */
 #ifndef RQ_GATEWAY_SESSION_NAMED_H
 #define RQ_GATEWAY_SESSION_NAMED_H
 

@@ -1,6 +1,6 @@
-/* Bounds the memory of sessions' responses, which are assembled before they are sent (decision 0245). A response
- * is "growing" while its statements run, and "unsent" until its client has taken it. Each state is a resource
- * that databases share. */
+/* Bounds the memory of sessions' responses, which are assembled before they are sent
+ * (docs/internals/sharing.md#memory). A response is "growing" while its statements run, and "unsent" until its client
+ * has taken it. Each state is a resource that databases share. */
 #ifndef RQ_GATEWAY_RESPONSE_BUDGET_H
 #define RQ_GATEWAY_RESPONSE_BUDGET_H
 

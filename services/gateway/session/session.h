@@ -43,7 +43,8 @@ void session_restore_settings(session *s, unsigned settings, unsigned on);
 /* Whether the value differs from the database's. For foreign keys, only turning them off counts. */
 bool session_differs(const session *s, sql_setting setting, bool on);
 
-/* Whether its unused PRAGMA foreign_keys=OFF has started a guard against cascades (docs/decisions/0300). */
+/* Whether its unused PRAGMA foreign_keys=OFF has started a guard against cascades
+ * (docs/internals/sessions.md#cascade-guard). */
 bool session_has_guard(const session *s);
 
 /* Restores the state from a client's text; an empty one gives the initial state. false: the text is invalid. */

@@ -398,8 +398,9 @@ static session_event command_of(const session_work *w, sql_begin_mode mode) {
         }
 }
 
-/* Whether PRAGMA foreign_keys must go through the log, to start or end a guard against cascades (decision 0300). The
- * client may drop the session without a word, and send its next statement to any node. */
+/* Whether PRAGMA foreign_keys must go through the log, to start or end a guard against cascades
+ * (docs/internals/sessions.md#cascade-guard). The client may drop the session without a word, and send its next
+ * statement to any node. */
 static bool changes_guard(const session_work *w, bool on) {
         const session *s = w->session;
         const unsigned bit = 1U << SQL_FOREIGN_KEYS;
@@ -456,7 +457,7 @@ static void turn_keys_off(session_work *w) {
 }
 
 /* Switching constraints off needs the privilege schema. The store words the denial, and checks each write again.
- * For foreign keys it checks only the writes (decision 0179). */
+ * For foreign keys it checks only the writes (docs/internals/access.md#audit-trail). */
 static bool lacks_privilege(const session_work *w, sql_setting setting, sql_setting_act act) {
         const database_rights *there = w->client->rights;
         const bool relaxes = setting != SQL_RECURSIVE_TRIGGERS && setting != SQL_FOREIGN_KEYS && act == SQL_SETS_ON;

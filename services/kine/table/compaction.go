@@ -39,7 +39,7 @@ func (t *Table) Size(ctx context.Context) (Size, error) {
 }
 
 // Compact deletes what only reads below this revision need. Then it gives back the space that hasn't been needed since
-// the last compaction, unless more than vacuumLimit bytes are in use (decision 0099).
+// the last compaction, unless more than vacuumLimit bytes are in use (docs/internals/tools.md#rq-kine).
 func (t *Table) Compact(ctx context.Context, revision, vacuumLimit int64) (State, error) {
 	state, err := t.State(ctx)
 	switch {

@@ -268,7 +268,7 @@ static const char *check_encoding(builder *b, rq_bytes text) {
 const char *migration_script_build(migration_script *script, const migration_record *record, rq_bytes text,
                                    bool enforces, size_t *line) {
         builder b = { .script = script, .offset = SIZE_MAX, .begin_offset = SIZE_MAX };
-        /* Also exempts the file from a guard against cascades (docs/decisions/0300). */
+        /* Also exempts the file from a guard against cascades (docs/internals/sessions.md#cascade-guard). */
         set_foreign_keys(&b, enforces);
         add_position_check(&b, record);
         const char *problem = check_encoding(&b, text) ?: cut_down_section(&b, &text) ?: add_statements(&b, text);

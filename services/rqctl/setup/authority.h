@@ -23,7 +23,7 @@ rq_err authority_certify(authority *a, int folder_fd, const char *name, const ch
                          const char *key_file);
 
 /* Renewal changes only the serial number and the dates. Keys stay, so a new certificate can replace an old one by
- * itself, and the CA's old and new certificates verify the same signatures (decision 0354). */
+ * itself, and the CA's old and new certificates verify the same signatures (docs/internals/packaging.md#renewal). */
 
 /* Whether the CA would expire before a certificate that it issues now. */
 bool authority_is_due(const authority *a);

@@ -1,5 +1,5 @@
 /* rqctl install: sets up the nodes of a cluster directory through ssh, waits for them, and enables access control.
- * Every step can be repeated (decision 0263). */
+ * Every step can be repeated (docs/internals/packaging.md#installation). */
 #include <errno.h>
 #include <fcntl.h>
 #include <time.h>

@@ -1,5 +1,6 @@
 /* rqctl certificates renew: signs each node's installed certificates again, replaces their files, and waits until the
- * node serves them. No key changes, so every state in between is one in which the cluster works (decision 0354). */
+ * node serves them. No key changes, so every state in between is one in which the cluster works
+ * (docs/internals/packaging.md#renewal). */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <openssl/x509v3.h>

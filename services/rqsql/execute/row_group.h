@@ -2,7 +2,7 @@
  * request for each would take most of its time on the way.
  *
  * A large group is tried as one transaction, which spares the node a savepoint for each statement. If one of them
- * fails, nothing was done, and the group is sent again without a transaction (docs/decisions/0091). */
+ * fails, nothing was done, and the group is sent again without a transaction (docs/internals/tools.md#rqsql). */
 #ifndef RQ_RQSQL_EXECUTE_ROW_GROUP_H
 #define RQ_RQSQL_EXECUTE_ROW_GROUP_H
 

@@ -104,7 +104,8 @@ void applier_abandon_at(applier *a, uint64_t at_us) { atomic_store(&a->abandon_u
 bool applier_has_abandoned(const applier *a) { return a->entry.abandoned; }
 
 /* Interrupts a long entry that shares its transaction with earlier ones, so that those are committed first. Other
- * nodes may have acknowledged them already, and reads here would wait for the long entry (decision 0122). */
+ * nodes may have acknowledged them already, and reads here would wait for the long entry
+ * (docs/internals/reads.md#horizon). */
 static int yields(void *arg) {
         applier *a = arg;
         a->entry.abandoned |= must_abandon(a);

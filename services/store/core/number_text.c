@@ -197,8 +197,8 @@ static uint8_t *put_decimal(uint8_t *p, const decimal *d, bool plain) {
         return put_bytes(p, d->digits + d->point, d->count - d->point);
 }
 
-/* Writes data as people store it (docs/decisions/0004): value = m / 10^k with a whole m < 10^15. m
- * and 10^k are exact doubles, and the division rounds correctly. So m and the smallest k give the
+/* Writes data as people store it (docs/decisions/0037-our-own-reader-of-json.md): value = m / 10^k with a whole m <
+ * 10^15. m and 10^k are exact doubles, and the division rounds correctly. So m and the smallest k give the
  * shortest digits. NULL: there is no such m. */
 static uint8_t *put_scaled(uint8_t *p, double value) {
         static const double scales[] = { 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8 };

@@ -40,7 +40,7 @@ void database_directories_raise(int databases_fd, store_state *position);
 void database_directories_sweep(int databases_fd, const database_catalog *durable);
 
 /* Turns the directories up to `index` into empty tombstones, except those whose numbers are keys of `kept`. That needs
- * no free space (decision 0227). Errors are logged. */
+ * no free space (docs/internals/databases.md#tombstones). Errors are logged. */
 void database_directories_discard(const files_io *io, int databases_fd, uint64_t index, const rq_table *kept);
 /* Errors: RQ_EIO, and the first one of visit. */
 rq_err database_tombstones_visit(int databases_fd, rq_err (*visit)(void *arg, uint64_t number, uint64_t index),

@@ -1,5 +1,5 @@
-/* The thread that compresses cold segments of the history and of the changes (decision 0120). It uses at most half of
- * one processor, and nobody waits for its work. */
+/* The thread that compresses cold segments of the history and of the changes (docs/internals/history.md#space). It uses
+ * at most half of one processor, and nobody waits for its work. */
 #ifndef RQ_STORE_COMPRESSOR_H
 #define RQ_STORE_COMPRESSOR_H
 

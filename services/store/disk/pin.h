@@ -1,5 +1,6 @@
 /* A pin holds one committed state of the database for a reader or a view, without holding up checkpoints or the
- * restart of the WAL (hazard 14, decision 0119). A page of that state is in the first of these that has it:
+ * restart of the WAL (hazard 14, docs/internals/storage.md#pins). A page of that state is in the first of these that
+ * has it:
  *
  *   1. the old pages (old_pages.h), where a checkpoint saves it before it overwrites the file with a later version;
  *   2. the frames of the WAL that belong to the state and are not yet in the database file;

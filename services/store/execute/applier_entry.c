@@ -276,7 +276,7 @@ static rq_err keep_for_transaction(entry_context *c, const request_run *r, rq_by
         return entry_keep(c, r->alone, &record);
 }
 
-/* --- deadlines and fences: docs/decisions/0151 ------------------------------------------ */
+/* --- deadlines and fences: docs/internals/retries.md#deadlines ------------------------------------------ */
 
 static bool is_fence(const entry_context *c, const Rq__SqlEntry *entry) {
         return key_of(c, entry).size > 0 && entry->idempotency->fences && deadline_of(c, entry->idempotency) != 0;

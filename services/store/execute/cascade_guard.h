@@ -1,4 +1,4 @@
-/* Keeps a lost PRAGMA foreign_keys=OFF from causing a cascade (docs/decisions/0300).
+/* Keeps a lost PRAGMA foreign_keys=OFF from causing a cascade (docs/internals/sessions.md#cascade-guard).
  *
  * A request that ends with that pragma unused starts a guard for its user in this database. The guard ends when the
  * same session uses the pragma or turns foreign keys on, or after CASCADE_GUARD_S. Until then, the user's statements

@@ -1,5 +1,5 @@
 /* Statements that use what differs between nodes, such as sqlite_version(), pragma_page_count or dbstat, and write
- * nothing that is replicated (docs/decisions/0358). Part of request_run.h. */
+ * nothing that is replicated (docs/internals/determinism.md#local-reads). Part of request_run.h. */
 #ifndef RQ_STORE_LOCAL_STATEMENTS_H
 #define RQ_STORE_LOCAL_STATEMENTS_H
 

@@ -1,5 +1,5 @@
 /* The entry that this store can't get past, and the entries that the cluster has left out
- * (hazard 3, docs/decisions/0025).
+ * (hazard 3, docs/internals/repair.md#poison-entries).
  *
  * A statement may crash SQLite or an extension. The next start finds which entry was being tried,
  * and tries the entries up to that one one by one. An entry that has crashed the process twice by

@@ -278,7 +278,7 @@ static run_next run_text(request_run *r, const Rq__Statement *text) {
         bool any = false;
 
         if (rest.size == 0)
-                return next; /* no slot among the results (docs/http-api.md, Responses) */
+                return next; /* no slot among the results (docs/reference/http-api.md#responses) */
         while (next == RUN_GOES_ON && rest.size > 0)
                 next = run_first(r, text, &cursor, &rest, &any);
         if (next != RUN_GOES_ON && next != RUN_TEXT_ENDS)

@@ -1,6 +1,7 @@
-/* The tables in which transactions have recently conflicted over a new rowid (docs/decisions/0180). This is only a
- * hint: it decides whether a transaction waits for the write lock, never an outcome. Tables are recognized in the SQL
- * text, by the name after INTO. One thread notes, any thread asks. A zeroed object is empty. */
+/* The tables in which transactions have recently conflicted over a new rowid
+ * (docs/internals/transactions.md#contention). This is only a hint: it decides whether a transaction waits for the
+ * write lock, never an outcome. Tables are recognized in the SQL text, by the name after INTO. One thread notes, any
+ * thread asks. A zeroed object is empty. */
 #ifndef RQ_STORE_ROWID_CONFLICTS_H
 #define RQ_STORE_ROWID_CONFLICTS_H
 

@@ -3,7 +3,7 @@
  *
  * A piece is durable before the intent of its checkpoint. So no page changes before its old content is kept. If a piece
  * can't be written, all that is older is deleted, and the checkpoint goes on: no function here fails for the writer.
- * Decision 0085. */
+ * See docs/internals/history.md#pages. */
 #ifndef RQ_STORE_HISTORY_H
 #define RQ_STORE_HISTORY_H
 

@@ -1,7 +1,7 @@
 /* A load on its way: the file that its chunks make, and what is known of it. There is one load at a
  * time. Nothing of it outlives the process. While a load is open, the store makes no checkpoint and
  * tells its runtime record nothing (files_hold). So a start goes back to before the first chunk,
- * and the log brings all of them again (docs/decisions/0011).
+ * and the log brings all of them again (docs/internals/loads.md).
  *
  * All functions are the writer's thread's. */
 #ifndef RQ_STORE_LOAD_STAGING_H

@@ -392,7 +392,7 @@ static error_code error_cause(const db_reader *r, int code) {
 }
 
 /* Writes an error that was found before anything ran. On /db/request it looks the same with and
- * without rows (docs/http-api.md, Responses). */
+ * without rows (docs/reference/http-api.md#responses). */
 static void note_code(const db_reader *r, int code) {
         json_note_code(r->json, sql_error_code(code));
         statement_figures_note_error(applier_figures(r->applier), false, code);

@@ -18,7 +18,7 @@ rq_err past_ask_open(files *f, const applier *a, const Rq__Moment *as_of, uint64
                      uint64_t *ret_index, char problem[static PAST_PROBLEM_BYTES]);
 
 /* Whether the state that past_ask_open() has opened is known to have every change up to as_of. It may not: entries can
- * share a commit, and a crash loses the commits since the last checkpoint (decision 0169). */
+ * share a commit, and a crash loses the commits since the last checkpoint (docs/internals/history.md#gaps). */
 bool past_ask_is_complete(files *f, const applier *a, const Rq__Moment *as_of, past_db *db);
 
 #endif

@@ -1,4 +1,4 @@
-/* Keeps databases that cannot be copied or opened from stopping the others (docs/decisions/0167). */
+/* Keeps databases that cannot be copied or opened from stopping the others (docs/internals/databases.md#blocking). */
 #include "registry/slot.h"
 
 #include "base/clock.h"

@@ -1,5 +1,5 @@
 /* Gives up purged databases before the floor has passed their purge. A full disk or a backlog of writes would delay
- * that without limit (decision 0227). */
+ * that without limit (docs/internals/databases.md#tombstones). */
 #include "registry/slot.h"
 
 #include "base/cleanup.h"

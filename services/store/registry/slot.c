@@ -367,7 +367,8 @@ static void begin_leaving(slot *s) {
 
 /* --- news ------------------------------------------------------------------------------------- */
 
-/* Results leave before uses hear of them: a read's answer follows those of the writes that it saw (decision 0007). */
+/* Results leave before uses hear of them: a read's answer follows those of the writes that it saw
+ * (docs/internals/log.md#lost-links). */
 static void take_news(slot *s) {
         registry *r = s->registry;
         const registry_events *events = &r->options.events;

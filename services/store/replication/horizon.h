@@ -1,7 +1,7 @@
-/* Keeps reads flowing while a writer is busy with a long entry (docs/decisions/0122, 0166). When reads wait and their
- * database applies nothing for a while, it requests that database's read horizon from consensus and lowers the index
- * that they wait for. It also decides on the reads of /readyz, and tells consensus what this store has made visible.
- * Runs on the loop. */
+/* Keeps reads flowing while a writer is busy with a long entry (docs/internals/reads.md#horizon). When reads wait and
+ * their database applies nothing for a while, it requests that database's read horizon from consensus and lowers the
+ * index that they wait for. It also decides on the reads of /readyz, and tells consensus what this store has made
+ * visible. Runs on the loop. */
 #ifndef RQ_STORE_HORIZON_H
 #define RQ_STORE_HORIZON_H
 

@@ -44,7 +44,7 @@ void store_digested(store *s, digest_result *result) {
         content_piece_done(&result->piece);
 }
 
-/* --- marks (decision 0225) -------------------------------------------------------------------- */
+/* --- marks (docs/internals/repair.md#comparison) ------------------------------------------------------------------ */
 
 static void note_position(store *s, uint64_t number, const store_state *state) {
         mark_table_advance(&s->marks.table, (database_mark) { number, state->index, state->outcome_hash });

@@ -1,4 +1,5 @@
-/* Reports outcome marks and digests to consensus, which compares them with those of other nodes (decision 0023). */
+/* Reports outcome marks and digests to consensus, which compares them with those of other nodes
+ * (docs/internals/repair.md#comparison). */
 #ifndef RQ_STORE_OUTCOMES_H
 #define RQ_STORE_OUTCOMES_H
 

@@ -1,5 +1,5 @@
 /* Keeps the histories of all databases together within -history-limit on disk. It publishes the
- * share to which each writer trims its own. All calls are the loop's. Decision 0168. */
+ * share to which each writer trims its own. All calls are the loop's. See docs/internals/history.md#space. */
 #ifndef RQ_STORE_HISTORY_BUDGET_H
 #define RQ_STORE_HISTORY_BUDGET_H
 

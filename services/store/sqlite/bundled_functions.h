@@ -1,5 +1,6 @@
-/* The UUID functions and REGEXP, which Turso and sqld bundle with SQLite (docs/decisions/0240). A connection that
- * decides the outcome of an entry below SQL_RULES_0_5 must not have them: the authorizer doesn't see a DEFAULT. */
+/* The UUID functions and REGEXP, which Turso and sqld bundle with SQLite (docs/internals/determinism.md#functions). A
+ * connection that decides the outcome of an entry below SQL_RULES_0_5 must not have them: the authorizer doesn't see a
+ * DEFAULT. */
 #ifndef RQ_STORE_BUNDLED_FUNCTIONS_H
 #define RQ_STORE_BUNDLED_FUNCTIONS_H
 

@@ -1,4 +1,5 @@
-/* One memory budget for the cached pages and statements of all connections in the process (decision 0230).
+/* One memory budget for the cached pages and statements of all connections in the process
+ * (docs/internals/sharing.md#memory).
  *
  * A page cache is counted when its transaction ends. While the sum exceeds the budget, idle page caches are emptied.
  * A transaction in progress never loses pages, so it spills and sorts alike under every budget. Any thread may call. */

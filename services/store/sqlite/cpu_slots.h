@@ -1,5 +1,5 @@
 /* Bounds how many reader threads compute at once, so that the event loops, consensus and the writers get the CPU
- * (docs/decisions/0353).
+ * (docs/internals/sharing.md#cpu).
  *
  * A job's first millisecond of CPU time is free. After that it runs only while it holds a slot, for one time slice, and
  * slots go to the databases in turn. One database can hold them all; its neighbors then share one more. */

@@ -1,5 +1,6 @@
-/* PRAGMA data_version and the table pragma_data_version (docs/decisions/0359). SQLite's own value belongs to one
- * connection, and a client's statements run on many. FTS5 still needs that value, so only clients get ours. */
+/* PRAGMA data_version and the table pragma_data_version (docs/internals/determinism.md#local-reads). SQLite's own value
+ * belongs to one connection, and a client's statements run on many. FTS5 still needs that value, so only clients get
+ * ours. */
 #ifndef RQ_STORE_DATA_VERSION_H
 #define RQ_STORE_DATA_VERSION_H
 

@@ -13,8 +13,9 @@
  * generated columns that call a changed function. */
 int level_rise(sqlite3 *db);
 
-/* For SQL_RULES_0_6 (docs/decisions/0310). Rebuilds the indexes that may depend on REGEXP, recomputes stored generated
- * columns whose pattern was affected, and logs each CHECK that a row no longer satisfies. db has regexp_rules. */
+/* For SQL_RULES_0_6 (docs/internals/determinism.md#functions). Rebuilds the indexes that may depend on REGEXP,
+ * recomputes stored generated columns whose pattern was affected, and logs each CHECK that a row no longer satisfies.
+ * db has regexp_rules. */
 int level_rise_regexp(sqlite3 *db);
 
 /* Whether level_rise_regexp() has anything to examine. Needs no transaction. */

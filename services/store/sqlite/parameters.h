@@ -1,4 +1,4 @@
-/* Binds a client's parameters to its statements: docs/http-api.md, Request bodies. */
+/* Binds a client's parameters to its statements: docs/reference/http-api.md#request-bodies. */
 #ifndef RQ_STORE_PARAMETERS_H
 #define RQ_STORE_PARAMETERS_H
 

@@ -22,7 +22,7 @@ typedef bool (*stmt_rows_flush)(void *arg, json_writer *w);
  * json_rows_failed(); the latter also if all went well but what the statement did can't be kept.
  * Else nothing was written.
  *
- * qualify: names are table.column (docs/http-api.md, Query parameters). flush may be NULL. */
+ * qualify: names are table.column (docs/reference/http-api.md#query-parameters). flush may be NULL. */
 int stmt_rows_run(sqlite3_stmt *stmt, json_writer *w, bool qualify, stmt_rows_flush flush, void *arg, bool *ret_begun);
 
 #endif

@@ -1,4 +1,5 @@
-/* Keeps vectors of the wrong type or size out of indexed columns, on the writer's connection (decision 0110).
+/* Keeps vectors of the wrong type or size out of indexed columns, on the writer's connection
+ * (docs/internals/determinism.md#vectors).
  *
  * A vector index is empty, so SQLite checks nothing. The guard watches the rows that a statement writes, and judges
  * them when the statement has ended. The caller undoes a statement that the guard refuses. Rows that the statement does

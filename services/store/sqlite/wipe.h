@@ -1,4 +1,5 @@
-/* Takes the bytes of deleted rows out of the database file (packaging/sqlite/19-wipe.patch, decision 0103). */
+/* Takes the bytes of deleted rows out of the database file (packaging/sqlite/19-wipe.patch,
+ * docs/internals/history.md#erasure). */
 #ifndef RQ_STORE_WIPE_H
 #define RQ_STORE_WIPE_H
 

@@ -1,7 +1,7 @@
 /* One transaction whose client sends it in several requests. It runs on a view of the database that
  * nobody else sees, by the same rules as an entry of the log. What its client was told is noted. At
  * its commit the statements become an entry. Every node runs that entry, and keeps it only if it
- * comes to the same answers (docs/decisions/0041). One thread at a time. */
+ * comes to the same answers (docs/internals/transactions.md#commit). One thread at a time. */
 #ifndef RQ_STORE_OPEN_TRANSACTION_H
 #define RQ_STORE_OPEN_TRANSACTION_H
 
@@ -86,7 +86,7 @@ bool open_transaction_repeat(open_transaction *t, const open_transaction *old, c
 transaction_outcome open_transaction_commit(open_transaction *t, const Rq__Request *query);
 void open_transaction_roll_back(open_transaction *t); /* whether it was begun or not */
 /* To be called when nobody needs it for now. It rolls back. false: it is to be freed, because a failure
- * has struck its connection (docs/decisions/0019), or because it takes much memory. */
+ * has struck its connection (docs/internals/storage.md#failures), or because it takes much memory. */
 bool open_transaction_rest(open_transaction *t);
 /* The number of the temporary tables that its connection still has, or 0. Only their session may use it next. */
 uint64_t open_transaction_held_temporary(const open_transaction *t);

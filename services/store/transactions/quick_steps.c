@@ -1,4 +1,4 @@
-/* Steps that run on the loop's thread, and their bounds (docs/decisions/0264). */
+/* Steps that run on the loop's thread, and their bounds (docs/internals/transactions.md#quick-steps). */
 #include "transactions/open_transaction_private.h"
 
 #include "changes/sqlite_rows.h"
@@ -35,7 +35,8 @@ static bool is_known_to_be_quick(open_transaction *t, const Rq__Request *query) 
                                      schema_index);
 }
 
-/* Virtual tables write what they hold back at any later statement, and may not survive its failure (decision 0019). */
+/* Virtual tables write what they hold back at any later statement, and may not survive its failure
+ * (docs/internals/storage.md#failures). */
 static bool can_be_restored(const open_transaction *t, const Rq__Request *query) {
         return t->may_try && !t->suspect && t->spent_us <= REPLAY_US_MAX && open_transaction_ends_quickly(t) &&
                !t->schema_changed && !t->context.has_temporary && !t->context.analyzed &&

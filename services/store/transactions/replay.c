@@ -35,7 +35,7 @@ static bool replay(open_transaction *t, const Rq__SqlEntry *done, const Rq__Requ
         return true;
 }
 
-/* --- on the same snapshot: docs/decisions/0264 ------------------------------------------- */
+/* --- on the same snapshot: docs/internals/transactions.md#quick-steps ------------------------------------------- */
 
 /* The steps were short and have succeeded, so they need no limits. Only a fault of the machine can fail them now. */
 const char *open_transaction_restore(open_transaction *t) {
@@ -54,7 +54,7 @@ const char *open_transaction_restore(open_transaction *t) {
         return same ? NULL : "the transaction was rolled back: this node had a disk error, or lacked memory";
 }
 
-/* --- on the current state: docs/decisions/0180 ------------------------------------------- */
+/* --- on the current state: docs/internals/transactions.md#contention ------------------------------------------- */
 
 static bool is_repeatable(const open_transaction *t) {
         return !t->context.has_temporary && !t->schema_changed && !t->run.bars_writes &&

@@ -1,6 +1,7 @@
-/* A session's temporary tables on the connection of a transaction (docs/decisions/0062). SQLite parses the whole schema
- * of the database again whenever they are loaded or dropped. So the connection may hold them for the session's next
- * request, and is given to nobody else meanwhile (docs/decisions/0181). One thread at a time. */
+/* A session's temporary tables on the connection of a transaction (docs/internals/sessions.md#temporary-tables). SQLite
+ * parses the whole schema of the database again whenever they are loaded or dropped. So the connection may hold them
+ * for the session's next request, and is given to nobody else meanwhile (docs/internals/sessions.md#spares). One thread
+ * at a time. */
 #ifndef RQ_STORE_SESSION_TABLES_H
 #define RQ_STORE_SESSION_TABLES_H
 

@@ -1,5 +1,5 @@
 /* The idle connections of one database. Opening a connection parses the whole schema, so ended transactions leave
- * theirs here (docs/decisions/0181). A spare pins no state of the database. Thread-safe. */
+ * theirs here (docs/internals/sessions.md#spares). A spare pins no state of the database. Thread-safe. */
 #ifndef RQ_STORE_SPARES_H
 #define RQ_STORE_SPARES_H
 

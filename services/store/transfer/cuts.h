@@ -1,6 +1,6 @@
-/* A cut is the state of several databases as of one log entry (decision 0215). It costs nothing for a database until
- * that is written: its writer then ends the transaction at the cut's entry, and holds that state before it continues.
- * All databases of a store share one `cuts`. Thread-safe; a NULL `cuts` has no cut. */
+/* A cut is the state of several databases as of one log entry (docs/internals/backups.md#archives). It costs nothing
+ * for a database until that is written: its writer then ends the transaction at the cut's entry, and holds that state
+ * before it continues. All databases of a store share one `cuts`. Thread-safe; a NULL `cuts` has no cut. */
 #ifndef RQ_STORE_CUTS_H
 #define RQ_STORE_CUTS_H
 

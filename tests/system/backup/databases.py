@@ -438,7 +438,7 @@ def all_databases_share_the_limit_of_branches(c):
         made(client, "a")
         client.execute(0, SCHEMA)
     made_ones = [ask(node, "POST", base + "/db/branches") for base in ["", "/databases/a"] * 12]
-    # Above the limit of 16, each draws on the reserve of 16 while it holds no more than remains free (decision 0350).
+    # Above the limit of 16, each draws on the reserve of 16 while it holds no more than remains free (docs/internals/sharing.md#reserves).
     c.check([r.status < 300 for r in made_ones] == [True] * 22 + [False] * 2, str([r.status for r in made_ones]))
     for response in made_ones[1:4:2]:
         ask(node, "DELETE", "/databases/a/db/branches/" + json.loads(response.body)["branch"])

@@ -24,7 +24,7 @@ BASE = "/databases/large"
 ROW_BYTES = 1024        # in the file, with four rows on a page
 MIB, GIB = 1 << 20, 1 << 30
 PATIENCE = 3000.0
-DISK_FACTOR = 10        # docs/limits.md: three times the load on each node. The file itself takes one more
+DISK_FACTOR = 10        # docs/reference/limits.md: three times the load on each node. The file itself takes one more
 LOG_LEFT = 256 * MIB
 FILL = """CREATE TABLE t(id INTEGER PRIMARY KEY, note TEXT);
 WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT %d) INSERT INTO t SELECT i, hex(randomblob(490)) FROM n"""

@@ -415,7 +415,7 @@ def killed_in_the_middle(case):
 
 
 def reads_after_a_load(case):
-    """A large file takes the place of the database (decision 0011): whoever asks after the answer sees it, others wait and get theirs."""
+    """A large file takes the place of the database (docs/internals/loads.md): whoever asks after the answer sees it, others wait and get theirs."""
     node = case.started(1)[0]
     files = [read(make_database(case.path("%d.db" % i), 9000, size=700, more="CREATE TABLE mark AS SELECT %d AS x" % i)) for i in range(2)]
     case.load(node, files[0])

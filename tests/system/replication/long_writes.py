@@ -72,7 +72,7 @@ class LongWrite:
         wait_for("the write to run on all nodes", LONG, lambda: all(os.path.exists(self.file_of(one) + ".running") for one in nodes))
 
     def _await_earlier_entries(self):
-        """The write is one step, so it can't yield to entries that share its transaction. Reads would wait for those (decision 0122)."""
+        """The write is one step, so it can't yield to entries that share its transaction. Reads would wait for those (docs/internals/reads.md#horizon)."""
         index = max(int(state_of(node)["last_log_index"]) for node in self.nodes)
         wait_for("entry %d on all nodes" % index, LONG, lambda: None not in [self.rows(node, "weak", "5s", "&min_index=%d" % index) for node in self.nodes])
 

@@ -115,7 +115,7 @@ def refusals(c):
 
 
 def by_name(c):
-    """Where /db/tx differs from a session, as it was released (docs/decisions/0090)."""
+    """Where /db/tx differs from a session, as it was released (docs/internals/sessions.md#protocols)."""
     node = ready(c)
     write(node, "CREATE TABLE t(v UNIQUE)")
 

@@ -7,7 +7,8 @@
  *   D                                  a new row has an id that SQLite may have drawn at random
  *   C changes last-rowid in-transaction
  * Options: fk for foreign keys.
- * In one thing it is a node, not SQLite: "PRAGMA foreign_keys=" also works within a transaction (decision 0034). */
+ * In one thing it is a node, not SQLite: "PRAGMA foreign_keys=" also works within a transaction
+ * (docs/internals/sessions.md#state). */
 #include <sqlite3.h>
 #include <stdbool.h>
 #include <stdint.h>

@@ -206,7 +206,8 @@ static void test_an_old_copy_is_told_from_its_node(void **state) {
                                 assert_int_equal(meet(&here, &node), STARTS_NEW);
                                 for (int i = 0; i < after; i++)
                                         restart(&copy);
-                                /* What is longer ago than it remembers can't be told: decision 0015. */
+                                /* What is longer ago than it remembers can't be told:
+                                 * docs/internals/membership.md#copies. */
                                 const bool too_late = after - since > STARTS_EARLIER;
                                 assert_int_equal(meet(&here, &copy), too_late ? STARTS_NEW : STARTS_OLD_COPY);
                                 assert_int_equal(starts_is_ours(&copy, &node.own), too_late);

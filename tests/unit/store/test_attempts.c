@@ -1,5 +1,5 @@
-/* Deadlines and fences (docs/decisions/0151): random attempts of many requests reach the log in any order, and the
- * store must treat each entry as a model does. RQ_SEED repeats one history. */
+/* Deadlines and fences (docs/internals/retries.md#deadlines): random attempts of many requests reach the log in any
+ * order, and the store must treat each entry as a model does. RQ_SEED repeats one history. */
 #include "entries.h"
 
 #include "kept_answer.h"

@@ -1,5 +1,5 @@
-/* Guards against cascades after a lost PRAGMA foreign_keys=OFF (docs/decisions/0300): what depends on the log's clock
- * and feature level. tests/system/session/safeguards.py has the rest. */
+/* Guards against cascades after a lost PRAGMA foreign_keys=OFF (docs/internals/sessions.md#cascade-guard): what depends
+ * on the log's clock and feature level. tests/system/session/safeguards.py has the rest. */
 #include "entries.h"
 
 #include "execute/cascade_guard.h"

@@ -1,4 +1,4 @@
-/* store: statements as rows of JSON (docs/http-api.md, Responses), with SQLite in memory. */
+/* store: statements as rows of JSON (docs/reference/http-api.md#responses), with SQLite in memory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -5,7 +5,7 @@ export class ApiError extends Error {
   /**
    * @param {string} message
    * @param {number} [status] 0: there was no answer
-   * @param {string} [code] the header X-Rq-Error (docs/errors.md); "": the response has none
+   * @param {string} [code] the header X-Rq-Error (docs/reference/errors.md); "": the response has none
    */
   constructor(message, status = 0, code = "") {
     super(message);
@@ -32,7 +32,7 @@ function meaning(status) {
   return `The node responded with status ${status}.`;
 }
 
-/** The remedy that the node suggests for an error (docs/errors.md); "": none. @param {Response} response */
+/** The remedy that the node suggests for an error (docs/reference/errors.md); "": none. @param {Response} response */
 export const hintOf = (response) => response.headers.get("X-Rq-Reason") ?? "";
 
 /** @param {string} message @param {string} hint */

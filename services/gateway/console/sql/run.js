@@ -33,7 +33,7 @@ export class Result {
   constructor(columns, error = "", offset = -1) {
     this.columns = columns;
     this.error = error;
-    this.code = ""; // of the error (docs/errors.md)
+    this.code = ""; // of the error (docs/reference/errors.md)
     this.hint = ""; // only the first failed statement of a request has one
     this.offset = offset;
     this.line = 0; // of the editor, where the mistake is

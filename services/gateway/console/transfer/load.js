@@ -17,7 +17,7 @@ const KINDS = {
   packed: "a compressed file: enter a table for CSV or JSON, or none for SQL or a SQLite file",
 };
 
-/** The codes of errors after which the load may have been applied (docs/errors.md). A proxy's response has no code. */
+/** The codes of errors after which the load may have been applied (docs/reference/errors.md). A proxy's response has no code. */
 const MAY_BE_LOADED = new Set(["", "INTERNAL", "OUTCOME_UNKNOWN", "ALREADY_APPLIED", "RESULT_LOST"]);
 
 /** The browser joins repeated headers with commas, so this reads the body. @param {XMLHttpRequest} sent @returns {string[]} */
