@@ -405,7 +405,7 @@ def texts():
     found = []
     for name in project_files.names(ROOT):
         path = ROOT / name
-        if path.suffix in {".bin", ".png"} or name in {"tests/lint/lint.py", "tests/lint/cited_names.py", "tests/lint/test_pages.py"}:
+        if path.suffix in {".bin", ".png"} or name in {"tests/lint/lint.py", "tests/lint/cited_names.py", "tests/lint/test_pages.py", "tests/packaging/site_files.py"}:
             continue
         with contextlib.suppress(UnicodeDecodeError):
             found.append((name, path.read_text()))

@@ -59,7 +59,7 @@ def render(root, site):
 def mistakes_fail_the_build(tally):
     listed = "## Pages\n\n- [SQL](sql.md)\n\n"
     for index, named in ((listed + "[a](sql.md#title), [b](../CHANGELOG.md#title), `[c](code)`", None), (listed + "[a](absent)", "absent"),
-                         (listed + "[a](sql.md" + "#absent)", "absent"), ("", "no index lists docs/sql.md")):
+                         (listed + "[a](sql.md#absent)", "absent"), ("", "no index lists docs/sql.md")):
         with tempfile.TemporaryDirectory() as directory:
             root = Path(directory)
             for name in ("CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "packaging/django/README.md", "docs/sql.md", "docs/README.md"):

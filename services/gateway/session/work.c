@@ -457,7 +457,7 @@ static void turn_keys_off(session_work *w) {
 }
 
 /* Switching constraints off needs the privilege schema. The store words the denial, and checks each write again.
- * For foreign keys it checks only the writes (docs/internals/access.md#audit-trail). */
+ * For foreign keys it checks only the writes (docs/internals/access.md#what-sql-needs). */
 static bool lacks_privilege(const session_work *w, sql_setting setting, sql_setting_act act) {
         const database_rights *there = w->client->rights;
         const bool relaxes = setting != SQL_RECURSIVE_TRIGGERS && setting != SQL_FOREIGN_KEYS && act == SQL_SETS_ON;

@@ -50,7 +50,7 @@ static bool refuse_database(reads *r, read_request *q, Rq__RequestFailed__Reason
         return false;
 }
 
-/* --- the survey: whether the other databases have caught up (docs/internals/databases.md#slots) ------------------- */
+/* --- the survey: whether the other databases have caught up (docs/internals/reads.md#readiness) ------------------- */
 
 /* Visits the databases by rising number. True: it waits for one. */
 static bool continue_survey(reads *r, read_request *q, uint64_t deadline_us) {

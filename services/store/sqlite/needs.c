@@ -68,7 +68,7 @@ static bool is_public_pragma(const needs_recorder *r, const char *name) {
 static unsigned needed_by_pragma(const needs_recorder *r, const char *name, const char *value) {
         const pragma_verdict verdict = pragma_judge(name, value, false, false);
         if (verdict.act == PRAGMA_SET && verdict.setting == SETTING_FOREIGN_KEYS)
-                return 0; /* the writes that follow are checked instead (docs/internals/access.md#audit-trail) */
+                return 0; /* the writes that follow are checked instead (docs/internals/access.md#what-sql-needs) */
         if (verdict.act == PRAGMA_SET) /* turning defer_foreign_keys off forgets the violations so far */
                 return pragma_relaxes_constraints(verdict.setting, verdict.on) ||
                        (verdict.setting == SETTING_DEFER_FOREIGN_KEYS && !verdict.on) ? PRIVILEGE_SCHEMA : 0;
