@@ -92,6 +92,15 @@ tags:
       To learn the outcome of a commit, send `COMMIT` again: it fails if the transaction was rolled back. Or send `ROLLBACK`, which fails if the transaction committed. `BEGIN` starts a new transaction without checking the outcome.
 
       If a response is lost, check the outcome the same way, with the last `baton` (Hrana's stream token) that you received.
+
+      **An [idempotency key](http-api.md#idempotency-keys)** covers one `/pipeline` or `/cursor` request, and never matches a key used on another path. A retry keeps the stream's pragmas, but not SQL that earlier requests stored.
+
+      | case | rule |
+      |---|---|
+      | retrying a Hrana request | Writes that already completed return their stored results, and the remaining statements run |
+      | Hrana returned `SQLITE_BUSY` | You can reuse the key |
+      | the response to a Hrana `COMMIT` was lost | Resend the request with the same `baton`. If you get 404, the transaction was rolled back: run it again with a new key |
+      | a Hrana retry that uses `sql_id` gets 409 | The stream's stored SQL no longer exists. Resend the request with the same key, and with `sql` in place of `sql_id` |
   - name: Legacy libSQL API
     description: |
       [DBeaver](languages.md#jdbc-and-dbeaver) uses libSQL's older API:
@@ -452,7 +461,12 @@ paths:
       operationId: beginSession
       summary: Create a session URL
       tags: [Transactions and sessions]
-      description: 'All requests under the returned path share one session. See [session URLs](http-api.md#session-urls).'
+      description: |
+        All requests under the returned path share one session. See [session URLs](http-api.md#session-urls).
+
+        - If a Hrana stream begins a transaction and stays open, the transaction belongs to that stream. Other writes wait until the transaction ends.
+        - All requests to a session URL share a transaction that was begun through a data endpoint. They also share the transaction of a Hrana stream that closes right after `BEGIN`.
+        - A load cannot use a session's temporary tables or open transaction. If the session has either, `/db/load` returns 400.
       security: [{basic: [query]}, {token: [query]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}
@@ -2653,7 +2667,20 @@ paths:
 
         `/databases/NAME/readyz` applies these rules to one [named database](databases.md), and needs the same permission. Plain `/readyz` also fails while the node catches up with a named database, and `sync` waits for their acknowledged writes. A long write or damage in a named database doesn't make it fail.
 
-        Use `/readyz` as a [load balancer's](proxy.md#load-balancers) health check. With authentication, send credentials, or grant the `ready` permission to everyone (user `*`).
+        Use `/readyz` as a [load balancer's](proxy.md#load-balancers) health check. With authentication, send credentials, or grant the `ready` permission to everyone (user `*`). `OPTIONS` without an `Origin` header is treated as `GET`, so HAProxy's `option httpchk /readyz` works too.
+
+        For proxies, `/readyz` sends these headers with 200 and 503, once the node belongs to a cluster:
+
+        | header | value |
+        |---|---|
+        | `X-Rq-Cluster` | The ID of the cluster's data, in 32 hexadecimal digits. It survives a forced recovery |
+        | `X-Rq-Epoch` | The first part of a `min_index` token. A forced recovery changes it |
+        | `X-Rq-Clock` | This node's estimate of cluster time, in microseconds: the time since 1970 without the [jumps of the clock](clocks.md). When a clock is set, the estimate can fall back to the time of the last log entry. The log's own cluster time, which enforces deadlines, never falls |
+        | `X-Rq-Node`, `X-Rq-Leader` | The IDs of this node and of the leader, percent-encoded. Without a leader the second is absent |
+        | `X-Rq-Health` | `ready`, `draining`, `unready`, or `busy` if the check found no free reader in time |
+        | `X-Rq-Users` | A number that changes with the `-auth` file and the access catalog; 0 without users |
+        | `X-Rq-Drops` | A number that changes when a database is dropped; 0 until the first drop since the node started |
+        | `X-Rq-Features` | `deadlines`, if all members enforce [deadlines](reference/http-api.md#deadline-headers) |
       security: [{basic: [ready]}, {token: [ready]}]
       parameters:
         - {$ref: '#/components/parameters/sync'}
