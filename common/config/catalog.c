@@ -72,7 +72,7 @@ static const rq_flag flags[] = {
              IN(HTTP)),
         TEXT("http-unix-mode", "OCTAL", "0660", GATEWAY, "permissions of the unix sockets in -http-addr", IN(HTTP)),
         TEXT("http-unix-group", "GROUP", "", GATEWAY,
-             "group of the unix sockets in -http-addr (default: the process's)", IN(HTTP)),
+             "group of the unix sockets in -http-addr (default: the process's group)", IN(HTTP)),
         TEXT("http-allow-origin", "ORIGIN", "", GATEWAY, "value of Access-Control-Allow-Origin", IN(HTTP)),
         TEXT("http-database-domain", "DOMAIN", "", GATEWAY,
              "route requests for the host NAME.DOMAIN to the database NAME", IN(HTTP)),

@@ -15,11 +15,14 @@ def name_of(command: Entry) -> str:
 
 def rqctl_command(build: Build, command: Entry, description: str) -> str:
     name = name_of(command)
-    options = help_text.sections(build.run("bin/rqctl", *name.split(), "--help"))["Options"]
+    text = build.run("bin/rqctl", *name.split(), "--help")
+    # In the overview, a long synopsis can look like a shorter one with a description.
+    synopsis = text.partition("\n")[0].removeprefix("Usage: rqctl [options] ").strip()
+    options = help_text.sections(text)["Options"]
     own = [option for option in options if option.term not in ("-h, --help", "-j, --json") and f"- `{option.term}`:" not in description]
     has_json = any(option.term == "-j, --json" for option in options)
     separator = "\n" if description.splitlines()[-1].startswith("- ") else "\n\n"
-    return blocks(f"### rqctl {name}", fenced(f"rqctl {command.term}"), description + separator + option_list(own),
+    return blocks(f"### rqctl {name}", fenced(f"rqctl {synopsis}"), description + separator + option_list(own),
                   "" if has_json else "This command has no `--json` output.")
 
 

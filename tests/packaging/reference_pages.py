@@ -66,6 +66,10 @@ def outcomes(tree: Path) -> Iterator[bool]:
         yield expect(tree, what, ["--check", "--only", "errors"], 1, [STALE])
     yield expect(tree, "generating the pages", [], 0, [" 0 failed"])
     yield expect(tree, "current pages", ["--check"], 0, [" 0 failed"])
+    synopses = (tree / "docs/reference/commands.md").read_text(encoding="utf-8").splitlines()
+    if not (is_whole := "rqctl database concurrent NAME on|off" in synopses):
+        print("FAIL a synopsis with a space at the column of the help's descriptions is cut off")
+    yield is_whole
     for page, file, old, new, texts in CASES:
         with edited(tree / file, old, new):
             yield expect(tree, f"an edit of {file}", ["--check", "--only", page], 1, [f"FAIL docs/reference/{page}.md", "0 passed, 1 failed", *texts])
