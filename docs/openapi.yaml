@@ -2337,10 +2337,10 @@ paths:
         }
         ```
 
-        - Statements are grouped if they differ only in literal values or list lengths. The statistics never include values.
+        - Statements are grouped if they differ only in literal values or list lengths. The statistics never include values, so they also hide a double-quoted name where SQLite could take it for a string, as in `WHERE "name" = ?`.
         - A database keeps its 500 most expensive groups. The rest is summed up in the group `(others)`. If all databases together have more than 10,000 groups that are not in use, those with the most groups give some up.
         - The `rows` field counts returned or changed rows. The `seconds` field excludes time spent waiting for the client.
-        - Statistics are per node. Every node counts every replicated write. Reads, uncommitted statements and statements on a branch are counted only on the node that serves them. Statements inside a load aren't counted.
+        - Statistics are per node. Every node counts every replicated write. Reads, uncommitted statements and statements on a branch are counted only on the node that serves them. Statements inside a load aren't counted, but rq's own queries of `sqlite_rq_answers` are.
         - A transaction's statements run twice on the node that serves it: when they are sent, and at commit. Both runs add to `seconds`, but only one adds to `calls`.
         - `slow` lists the database's last 50 statements that exceeded `-slow-statement`, newest first, with their `user`. `waited_seconds` is the time spent waiting outside SQLite, for example for a free thread.
         - `users` has the [database's metrics](reference/metrics.md#each-database) for its first 32 users. The entry whose `user` is `null` has the other users, anonymous clients, and the time of queued writes.

@@ -3,6 +3,7 @@
 #include <stdbool.h>
 #include <strings.h>
 
+#include "base/cleanup.h"
 #include "base/sql_scan.h"
 
 static const char more[] = "...";
@@ -12,7 +13,7 @@ typedef struct shape {
         char *out;
         size_t used;
         bool full;
-        bool values; /* a word in double quotes may be a string here */
+        sql_shape_context context;
 } shape;
 
 /* Adds the text whole or not at all, so that no part of a literal shows. */
@@ -43,10 +44,24 @@ static bool is_any(rq_bytes word, const char *const *words, size_t count) {
 static void note_word(shape *s, rq_bytes word) {
         static const char *const begin[] = { "values", "set", "where", "on", "having", "then", "else", "limit" };
         static const char *const end[] = { "select", "from", "into", "returning", "order", "group", "by", "join" };
+        static const char *const set[] = { "set" };
+        static const char *const after_set[] = { "where", "from", "returning", "order", "limit" };
+        sql_shape_context *c = &s->context;
         if (is_any(word, begin, sizeof begin / sizeof begin[0]))
-                s->values = true;
+                c->values = true;
         else if (is_any(word, end, sizeof end / sizeof end[0]))
-                s->values = false;
+                c->values = false;
+        if (c->depth == 0 && is_any(word, set, 1))
+                c->assignments = c->column_follows = true;
+        else if (c->depth == 0 && is_any(word, after_set, sizeof after_set / sizeof after_set[0]))
+                c->assignments = false;
+}
+
+static void note_punctuation(sql_shape_context *c, uint8_t mark) {
+        if (mark == ';')
+                *c = (sql_shape_context) {0};
+        c->depth += (mark == '(') - (mark == ')');
+        c->column_follows = mark == ',' && c->assignments && c->depth == 0;
 }
 
 static uint8_t at_or_nul(rq_bytes sql, size_t at) { return at < sql.size ? sql.data[at] : 0; }
@@ -77,10 +92,11 @@ static size_t take_word(shape *s, rq_bytes sql, size_t at) {
         return at;
 }
 
-static size_t take_quoted(shape *s, rq_bytes sql, size_t at) {
+static size_t take_quoted(shape *s, rq_bytes sql, size_t at, bool may_be_column) {
         size_t end = sql_scan_skip_quoted(sql, at);
+        const bool is_column = may_be_column && at_or_nul(sql, sql_scan_skip_blanks(sql, end)) == '=';
         bool dotted = at_or_nul(sql, end) == '.' || (at > 0 && sql.data[at - 1] == '.');
-        if (sql.data[at] == '\'' || (sql.data[at] == '"' && s->values && !dotted))
+        if (sql.data[at] == '\'' || (sql.data[at] == '"' && s->context.values && !dotted && !is_column))
                 put_mark(s);
         else
                 put(s, sql.data + at, end - at);
@@ -90,13 +106,14 @@ static size_t take_quoted(shape *s, rq_bytes sql, size_t at) {
 /* Takes the token at `at`, which isn't a blank. Returns the place behind it. */
 static size_t take(shape *s, rq_bytes sql, size_t at) {
         static const char real[] = "CAST(? AS REAL)"; /* so sql_insert.c writes a literal */
+        const bool may_be_column = RQ_TAKE(s->context.column_follows, false);
         uint8_t c = sql.data[at];
         if (c == 'C' && sql.size - at >= sizeof real - 1 && memcmp(sql.data + at, real, sizeof real - 1) == 0) {
                 put_mark(s);
                 return at + sizeof real - 1;
         }
         if (c == '\'' || c == '"' || c == '`' || c == '[')
-                return take_quoted(s, sql, at);
+                return take_quoted(s, sql, at, may_be_column);
         if (is_digit(c) || (c == '.' && is_digit(at_or_nul(sql, at + 1)))) {
                 put_mark(s);
                 return skip_number(sql, at + (c == '.'));
@@ -109,13 +126,13 @@ static size_t take(shape *s, rq_bytes sql, size_t at) {
         }
         if (sql_scan_is_word(c))
                 return take_word(s, sql, at);
-        s->values = s->values && c != ';';
+        note_punctuation(&s->context, c);
         put(s, &c, 1);
         return at + 1;
 }
 
 bool sql_shape_next(rq_bytes sql, sql_shape_cursor *cursor, char ret_shape[static SQL_SHAPE_BYTES_MAX]) {
-        shape s = { .out = ret_shape, .values = cursor->values };
+        shape s = { .out = ret_shape, .context = cursor->context };
         for (size_t at = cursor->at; !s.full;) {
                 size_t next = sql_scan_skip_blanks(sql, at);
                 if (next >= sql.size || sql.data[next] == '\0')
@@ -127,7 +144,7 @@ bool sql_shape_next(rq_bytes sql, sql_shape_cursor *cursor, char ret_shape[stati
                         put(&s, (const uint8_t *) " ", 1);
                 at = take(&s, sql, next);
                 if (!s.full || is_first)
-                        *cursor = (sql_shape_cursor) { at, s.values };
+                        *cursor = (sql_shape_cursor) { at, s.context };
         }
         ret_shape[s.used] = '\0';
         return s.used > 0;

@@ -40,6 +40,7 @@ typedef struct step_result {
 /* Called after each row, on which the statement still stands. */
 static bool on_row(void *arg, json_writer *w) {
         request_run *r = arg;
+        r->rows++;
         if (r->digests && r->shown != NULL)
                 r->answers = answer_digest_row(r->answers, r->shown);
         return r->flush(r, w);
@@ -47,7 +48,7 @@ static bool on_row(void *arg, json_writer *w) {
 
 static int step_to_end(request_run *r, sqlite3_stmt *stmt, bool digests) {
         int rc;
-        while ((rc = sqlite3_step(stmt)) == SQLITE_ROW)
+        for (; (rc = sqlite3_step(stmt)) == SQLITE_ROW; r->rows++)
                 if (digests)
                         r->answers = answer_digest_row(r->answers, stmt);
         return rc;
@@ -77,7 +78,7 @@ static void count_run(const request_run *r, const statement *st, int rc, const s
         const statement_run run = {
                 .took_ns = result->elapsed_ns,
                 .waited_us = is_entry ? waited_us(c, result->elapsed_ns / 1000) : 0,
-                .rows = done && st->changes_rows ? (uint64_t) sqlite3_changes64(c->db) : 0,
+                .rows = st->readonly ? r->rows : done && st->changes_rows ? (uint64_t) sqlite3_changes64(c->db) : 0,
                 .index = is_entry ? r->index : 0,
                 .writes = is_entry || !st->readonly,
                 .failed = !done,
@@ -110,6 +111,7 @@ static void step(request_run *r, statement *st, bool show_rows, step_result *ret
         /* SQLite notes each page that a statement writes in each open savepoint. */
         c->functions.step_surcharge = st->readonly ? 0 : c->open.sqlite_depth / SAVEPOINTS_PER_STEP;
         const bool shows = show_rows && answers_rows(r, st);
+        r->rows = 0;
         if (r->json != NULL && shows) {
                 r->shown = st->local ? NULL : st->stmt;
                 bool qualify = r->entry->render != NULL && r->entry->render->qualify_columns;

@@ -70,6 +70,7 @@ typedef struct request_run {
         uint64_t answers;    /* this digest (execute/answer_digest.h) */
         /* The statement whose rows are answered and digested; NULL: they may differ between nodes. */
         sqlite3_stmt *shown;
+        uint64_t rows;       /* that the current statement has produced */
         int spill_fd;
         size_t spilled;
         bool lost;           /* there was no room for the answer, or nobody needs more of it */

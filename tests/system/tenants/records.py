@@ -75,6 +75,16 @@ def statistics_cover_every_protocol(c: cases.Case) -> None:
         c.check(not re.search("RECURSIVE|shop", json.dumps(other.json("GET", "/db/stats"))), f"the statistics of {other.base} show another database")
 
 
+def statistics_tell_an_orms_statements_apart(c: cases.Case) -> None:
+    admin = started(c)
+    shop = tenant(admin, "shop")
+    shop.sql("CREATE TABLE items(name, stock); INSERT INTO items VALUES('pen', 1), ('ink', 2)")
+    for commits in (True, False):
+        pipeline(shop, "BEGIN", 'select "name" from "items"', 'update "items" set "stock" = 5', 'update "items" set "name" = "hidden"', "COMMIT" if commits else "ROLLBACK")
+    found = {s["sql"]: (s["calls"], s["rows"]) for s in admin.within("shop").json("GET", "/db/stats")["statements"] if '"items"' in s["sql"]}
+    c.check(found == dict.fromkeys(['select "name" from "items"', 'update "items" set "stock" = ?', 'update "items" set "name" = ?'], (2, 4)), f"calls and rows: {found}")
+
+
 def a_flood_of_statements_hides_no_other(c: cases.Case) -> None:
     admin = started(c, flags=["-slow-statement", "1ms"])
     loud, calm = tenant(admin, "loud"), tenant(admin, "calm")
@@ -345,7 +355,7 @@ def a_missing_database_differs_from_a_forbidden_one(c: cases.Case) -> None:
     c.check(found == [403, 404], f"another database, and a missing one: {found}")
 
 
-TESTS = [statistics_cover_every_protocol, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on,
+TESTS = [statistics_cover_every_protocol, statistics_tell_an_orms_statements_apart, a_flood_of_statements_hides_no_other, every_audited_statement_is_logged, records_say_what_was_acted_on,
          requests_name_their_tenant, many_requests_hide_no_other, metrics_count_each_database, metrics_count_refusals_for_overload,
          metrics_name_no_database_to_the_public, resources_name_their_holders, branches_can_be_listed, a_load_is_audited,
          the_records_of_a_load_are_bounded, a_flood_of_wrong_logins_hides_no_other, a_missing_database_differs_from_a_forbidden_one]

@@ -38,6 +38,18 @@ static void names_stay(void **state) {
         check("SELECT a FROM t WHERE b IN (SELECT \"b\" FROM u)", "SELECT a FROM t WHERE b IN (SELECT \"b\" FROM u)");
 }
 
+static void assigned_columns_stay(void **state) {
+        (void) state;
+        check("update \"t\" set \"a\" = \"secret\", \"b\" = f(1, \"secret\" = c), \"c\" = 2 where d in (1, \"secret\")",
+              "update \"t\" set \"a\" = ?, \"b\" = f(?, ? = c), \"c\" = ? where d in (?, ?)");
+        check("INSERT INTO t VALUES(1, \"secret\") ON CONFLICT DO UPDATE SET \"a\" = 1, \"b\" = 2",
+              "INSERT INTO t VALUES(?, ?) ON CONFLICT DO UPDATE SET \"a\" = ?, \"b\" = ?");
+        check("UPDATE t SET \"a\" = 1 LIMIT 1, \"secret\"", "UPDATE t SET \"a\" = ? LIMIT ?, ?");
+        check("UPDATE t SET a = 1; VALUES(1), \"secret\"", "UPDATE t SET a = ?; VALUES(?), ?");
+        check("SET NAMES \"secret\"", "SET NAMES ?");
+        check("UPDATE t SET a = \"secret\", \"secret\" WHERE b", "UPDATE t SET a = ?, ? WHERE b");
+}
+
 static void blanks_and_comments_go(void **state) {
         (void) state;
         check("  SELECT\n\t1 -- secret\n + /* secret */ 2 ", "SELECT ? + ?");
@@ -108,6 +120,7 @@ static void the_parts_of_a_long_text_leave_nothing_out(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(literals_are_hidden), cmocka_unit_test(names_stay),
+                cmocka_unit_test(assigned_columns_stay),
                 cmocka_unit_test(blanks_and_comments_go), cmocka_unit_test(long_texts_are_cut),
                 cmocka_unit_test(long_lists_are_folded), cmocka_unit_test(the_parts_of_a_long_text_leave_nothing_out),
         };
