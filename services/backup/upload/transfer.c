@@ -214,10 +214,10 @@ static rq_err choose_stamp(const transfer *t, object_store *store, rq_buf *name)
 /* Both choose the object's name, and keep another cluster's backup that it would replace. */
 static rq_err prepare_complete(transfer *t, object_store *store, rq_buf *name, transfer_result *result,
                                rq_buf *problem) {
+        if (t->config->timestamp)
+                return choose_stamp(t, store, name);
         const rq_err r = keep_others(t, store, &t->looked, result, problem);
-        if (r < 0)
-                return r;
-        return t->config->timestamp ? choose_stamp(t, store, name) : rq_buf_printf(name, "%s", t->config->target.key);
+        return r < 0 ? r : rq_buf_printf(name, "%s", t->config->target.key);
 }
 
 static rq_err prepare_partial(transfer *t, object_store *store, rq_buf *name, transfer_result *result,

@@ -179,6 +179,7 @@ def retention_spares_the_old_cluster(c):
     wait_for("retention", LONG, lambda: json.loads(ask(node, "GET", "/debug/vars").body)["uploader"]["num_removed"] > 0)
     (old, old_text), (new, new_text) = listed(c).items()
     c.check("backups, newest: " + second in old_text and "Z, " + last in new_text, old_text + new_text)
+    c.check(not glob.glob(os.path.join(c.objects, "*.kept")), "a backup that nothing replaces is not copied")
     check_restore(c, ["--object", first], old, "old")
     check_restore(c, [], old, "old", new)
 
