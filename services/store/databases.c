@@ -1,6 +1,7 @@
 #include "databases.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 
 #include "change_readers/change_links.h"
@@ -120,6 +121,7 @@ rq_err store_databases_new(store *s) {
                 .loop = rq_service_loop(s->service), .database = options_of_database(s), .open_max = budget.databases,
                 .declares_no_extensions = rq_config_is_set(config, "extensions-path") &&
                                           rq_config_string(config, "extensions-path")[0] == '\0',
+                .is_offline = getenv("RQ_INTERNAL_OFFLINE") != NULL,
                 .events = { on_output, on_digest, on_progress, on_damaged, on_broken, s },
         };
         const rq_err r = router_new(&options, &s->router);

@@ -41,7 +41,7 @@ rq_err row_changes_open(row_changes *c, files *f, const store_state *state, cons
         if (change_log_is_on(c->log))
                 compressor_set(files_compressor(f), COMPRESSOR_CHANGES, compress_changes, c);
         if (r >= 0 && anew)
-                rq_log_notice("Changes of rows are kept from entry %" PRIu64 " on: earlier ones aren't on this node",
+                rq_log_notice("Recording row changes from entry %" PRIu64 "; this node lacks earlier ones",
                               at.index + 1);
         if (r != RQ_ENOMEM && change_log_is_on(c->log)) /* reads go on; the first change asks for a file again */
                 r = RQ_OK;
@@ -101,7 +101,7 @@ bool row_changes_committed(row_changes *c, const store_state *state) {
         if (c->begun != NULL) {
                 c->capture = RQ_TAKE(c->begun, NULL);
                 files_before_checkpoint(c->files, sync_changes, c->log);
-                rq_log_notice("Changes of rows are kept from entry %" PRIu64 " on", state->index + 1);
+                rq_log_notice("Recording row changes from entry %" PRIu64, state->index + 1);
                 return true;
         }
         if (store_state_records_changes(state) || c->capture == NULL)
@@ -109,7 +109,7 @@ bool row_changes_committed(row_changes *c, const store_state *state) {
         files_before_checkpoint(c->files, NULL, NULL);
         c->capture = capture_free(c->capture);
         change_log_end(c->log);
-        rq_log_notice("Changes of rows are kept no more, from entry %" PRIu64 " on", state->index + 1);
+        rq_log_notice("Stopped recording row changes at entry %" PRIu64, state->index + 1);
         return true;
 }
 

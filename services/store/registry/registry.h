@@ -35,6 +35,7 @@ typedef struct registry_options {
         rq_loop *loop;
         database_options database; /* of the default database. Those of the others derive from them */
         bool declares_no_extensions; /* as for database_check_extensions() */
+        bool is_offline;             /* a temporary node of rqd restore: what it replays is not audited again */
         registry_events events;
         uint32_t open_max, workers_max; /* 0: OPEN_DATABASES_MAX, REGISTRY_WORKERS_MAX */
         uint64_t idle_us;               /* 0: REGISTRY_IDLE_US */

@@ -29,7 +29,7 @@ struct router {
         database *main;
         const files_io *io;
         registry *registry;
-        access_journal *journal;
+        access_journal *journal; /* NULL if offline */
         database_catalog catalog;
         durable_catalog *durable; /* NULL: it isn't active */
         record_header last;       /* the last routed record; zero after a start */
@@ -270,7 +270,7 @@ static rq_err route_change(router *r, const record_header *record, rq_bytes body
                 e = registry_create(r->registry, catalog_find(&r->catalog, outcome.number), header, &copies);
         if (e >= 0 && ends_load(r, header, &outcome))
                 e = registry_end_load(r->registry, outcome.number, header);
-        if (e >= 0)
+        if (e >= 0 && r->journal != NULL)
                 access_journal_write(r->journal, header->index, body, &outcome);
         if (e >= 0 && record_clock_set_from_us(record) != 0)
                 log_step(record_clock_set_from_us(record), record->clock_us);
@@ -516,9 +516,9 @@ rq_err router_new(const registry_options *options, router **ret_router) {
         *r = (router) {
                 .events = options->events, .loop = options->loop,
                 .io = io != NULL ? io : &files_io_kernel, .save_log = { .interval_ms = 60000, .burst = 1 },
-                .journal = access_journal_new(options->loop),
+                .journal = options->is_offline ? NULL : access_journal_new(options->loop),
         };
-        if (r->journal == NULL || registry_new(options, &r->catalog, &r->registry) < 0) {
+        if ((r->journal == NULL && !options->is_offline) || registry_new(options, &r->catalog, &r->registry) < 0) {
                 (void) access_journal_free(r->journal);
                 free(r);
                 return RQ_ENOMEM;
