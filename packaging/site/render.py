@@ -26,10 +26,12 @@ def stage(pages: Pages, version: str, work: Path) -> None:
     (work / "mkdocs.yml").write_text(f"{settings}site_name: rq {version}\nnav: {json.dumps(pages.navigation())}\n", encoding="utf-8")
 
 
-def embed_search_worker(site: Path) -> None:
+def adapt_search_worker(site: Path) -> None:
     (worker,) = site.glob("assets/javascripts/workers/search.*.js")
+    source = worker.read_text(encoding="utf-8") + "\n" + (HERE / "search-words.js").read_text(encoding="utf-8")
+    worker.write_text(source, encoding="utf-8")
     loader = site / "assets/no-iframe-worker.js"
-    loader.write_text(loader.read_text(encoding="utf-8").replace('"@WORKER@"', json.dumps(worker.read_text(encoding="utf-8"))), encoding="utf-8")
+    loader.write_text(loader.read_text(encoding="utf-8").replace('"@WORKER@"', json.dumps(source)), encoding="utf-8")
 
 
 def main() -> str | None:
@@ -47,7 +49,7 @@ def main() -> str | None:
         done = subprocess.run([sys.executable, "-m", "zensical", "build", "--strict"], cwd=work, capture_output=True, encoding="utf-8", check=False)
         if done.returncode != 0:
             return "Cannot build the site:\n" + COLORS_AND_ABORT.sub("", done.stdout + done.stderr)
-        embed_search_worker(work / "site")
+        adapt_search_worker(work / "site")
         # These need the site's public URL, and it has none.
         shutil.copytree(work / "site", args.site, ignore=shutil.ignore_patterns("404.html", "sitemap.xml*"))
     return None

@@ -17,7 +17,7 @@ PACKAGES = ("curl", "openssh-client", "openssh-server", "tzdata", "sudo", "strac
 THREE_NODES = ("docs/guide/2-cluster.md", "On three machines")
 MOVE = ("docs/members.md", "Move a single node's data")
 BACKUPS = ("docs/guide/4-backups.md", "On three machines")
-RECOVERY = ("docs/backup.md", "After losing all machines")
+RECOVERY = ("docs/backup.md", "Disaster recovery after losing all machines")
 DATABASES = ("default", "shop", "blog")
 LOCAL = "curl -fsS --unix-socket /run/rq/http.sock http://rq"
 AS_ADMIN = 'password=$(cat /etc/rq/credentials/admin/admin.password 2>/dev/null); ' + LOCAL.replace("curl", "curl -u admin:$password")

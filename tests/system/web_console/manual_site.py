@@ -23,7 +23,9 @@ PHONE_WIDTH = 360
 IN_SEARCH = "[...document.querySelectorAll('body > *')].flatMap((e) => [...e.shadowRoot?.querySelectorAll(arguments[0]) ?? []])"
 # What people type, and a page that must be among the first five results.
 SEARCHES = {"restore backup": "backup", "-max-connections": "reference/settings", "rqctl debug bundle": "reference/commands", "rq_ready": "reference/metrics",
-            "prisma": "languages", "replace failed machine": "members", "rolling upgrade": "upgrading", "/db/execute": "reference/http-api"}
+            "prisma": "languages", "replace failed machine": "members", "rolling upgrade": "upgrading", "/db/execute": "reference/http-api",
+            "rotate certificates": "security", "How do I replace a dead node?": "members", "duplicate writes retry": "http-api", "disaster recovery": "backup",
+            "firewall ports xylophone": "production"}
 
 
 def picture(c, b, name):
