@@ -18,7 +18,7 @@ ELSEWHERE = {
     # in a data directory
     "aside/*", "incoming/", "installing/", "store/catalog", "consensus/identity",
     # written by rqctl init, and by a release
-    "install.sh", "cluster/*.pem", "cluster/*.password", "cluster/*.profile", "cluster/*.json", "third_party/", "apt/", "dnf/", "build-release/",
+    "install.sh", "cluster/*/data", "cluster/*.pem", "cluster/*.password", "cluster/*.profile", "cluster/*.json", "third_party/", "apt/", "dnf/", "build-release/",
     # of other projects
     "manage.py", "env.py", "drizzle.config.js", "begin_nested()", "executeUpdate()", "regexp_replace()", "sd_journal_sendv()", "commit_delay",
 }

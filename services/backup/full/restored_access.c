@@ -39,7 +39,7 @@ rq_err restored_access_omitted(const database_catalog *c, const char *database, 
                 access_text_roles(access_catalog_content(c->access), is_default ? DEFAULT_DATABASE : e->number, &roles);
         if (r < 0 || roles.size == 0)
                 return r;
-        return rq_buf_printf(notices, "These roles had grants on the database, which are not in the file: %s. A load "
-                             "keeps the grants of its target, so a new database needs rqctl grant\n",
+        return rq_buf_printf(notices, "Grants are not in the file. If you load it into a new database, use rqctl grant "
+                             "to give these roles access again: %s\n",
                              (const char *) roles.data);
 }

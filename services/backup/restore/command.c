@@ -256,7 +256,7 @@ static rq_err read_moment(const restore_options *o, moment_target *ret_target, r
 
 static void say_access(const access_report *access) {
         if (access->is_enabled)
-                (void) printf("Access control is enabled, in its newest state of entry %" PRIu64
+                (void) printf("Access control is enabled, in its newest state, as of entry %" PRIu64
                               " (users: %zu, tokens: %zu)\n", access->index, access->users, access->tokens);
         else if (access->was_enabled)
                 (void) printf("Warning: access control was enabled at that point, but is DISABLED now, as at the end "

@@ -117,7 +117,7 @@ static rq_err check(const restore_options *o, rq_buf *problem) {
         if (o->help)
                 return RQ_OK;
         if (o->from == NULL)
-                return complain(problem, o->verify ? "the backup configuration file is missing"
+                return complain(problem, o->verify ? "CONFIG is missing: pass the backup configuration file"
                                                    : "--from is missing: pass the backup configuration file");
         if (chosen > 1)
                 return complain(problem, "only one of --latest, --object, --to-time and --to-index is allowed");

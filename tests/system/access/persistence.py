@@ -179,7 +179,7 @@ def a_purged_database_gets_its_grants_back(c):
     for text in ('Restored the grant of role "kept"', 'not restore the grant of role "shared"', 'not restore the grant of role "reused"'):
         c.check(text + ', which a later purge deleted: select on the database "shop"' in said and '"revoked"' not in said, said)
     code, said = c.command("--to", os.path.join(copy.work_dir, "shop.db"), "--database", "shop", "--to-index", str(point))
-    c.check(code == 0 and "not in the file: kept, reused, revoked, shared" in said, said)
+    c.check(code == 0 and "these roles access again: kept, reused, revoked, shared" in said, said)
     c.check("Access change" not in said, "the replay prints old audit records: " + said)
 
 

@@ -39,6 +39,8 @@ def main():
         with open(os.path.join(ROOT, page), encoding="utf-8") as f:
             blocks += re.findall(r"^```sh\n(.*?)^```", f.read(), re.M | re.S)
     t.check(len(blocks) == 12, "the pages have %d blocks" % len(blocks))
+    (setup,) = (i for i, block in enumerate(blocks) if "auto-backup =" in block)
+    blocks.insert(setup, blocks[setup])  # disaster recovery repeats it on a saved configuration
     blocks.append(EPILOGUE)
     text = "set -eu\n" + "".join("%secho '%s'\n" % (block, MARK) for block in blocks)
     for old, new in ((port, free_port(2)) for port in (4000, 4001, 4011, 4021)):

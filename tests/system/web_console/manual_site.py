@@ -25,7 +25,7 @@ IN_SEARCH = "[...document.querySelectorAll('body > *')].flatMap((e) => [...e.sha
 SEARCHES = {"restore backup": "backup", "-max-connections": "reference/settings", "rqctl debug bundle": "reference/commands", "rq_ready": "reference/metrics",
             "prisma": "languages", "replace failed machine": "members", "rolling upgrade": "upgrading", "/db/execute": "reference/http-api",
             "rotate certificates": "security", "How do I replace a dead node?": "members", "duplicate writes retry": "http-api", "disaster recovery": "backup",
-            "firewall ports xylophone": "production"}
+            "firewall ports xylophone": "production", "database is locked": "troubleshooting"}
 
 
 def picture(c, b, name):
