@@ -17,7 +17,7 @@ import guide_form
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MARK = "# differs: "
-DIFFER_IF_NAMED = {"foreign keys are off at first": "A named database enforces them from the start"}
+DIFFER_IF_NAMED = {"foreign keys are off at first": "A named database enforces them by default"}
 
 
 def scripts():
