@@ -3376,7 +3376,7 @@ paths:
       security: []
       responses:
         '200':
-          description: A line such as `rq 0.6.0 (replicated SQLite)`
+          description: A line such as `rq 0.7.0 (replicated SQLite)`
           content:
             text/plain: {}
         '400': {$ref: '#/components/responses/BadRequest'}

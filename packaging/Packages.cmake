@@ -6,7 +6,7 @@ if(RQ_PACKAGE_VERSION)
 else()
   set(package_version ${PROJECT_VERSION})
 endif()
-set(RQ_READERS_SINCE 0.6.0 CACHE STRING "Oldest version that reads what this one writes to disk and says between nodes")
+set(RQ_READERS_SINCE 0.7.0 CACHE STRING "Oldest version that reads what this one writes to disk and says between nodes")
 
 install(TARGETS rq-consensus rq-store rq-gateway rq-backup rq-discovery rq-cdc rqd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 

@@ -3,7 +3,7 @@
 #define RQ_PROTO_FEATURE_LEVELS_H
 
 enum {
-        RECORD_FEATURE_LEVEL   = 7, /* of this build */
+        RECORD_FEATURE_LEVEL   = 8, /* of this build */
 
         BASE_LEVEL             = 1,
         LOADS_AND_GROUPS_LEVEL = 2, /* also BEGIN and SAVEPOINT in a request */
@@ -33,6 +33,7 @@ enum {
         SQL_RULES_0_4          = 5,
         SQL_RULES_0_5          = 6,
         SQL_RULES_0_6          = 7,
+        SQL_RULES_0_7          = 8,
         CATALOG_RULES_0_5      = 6, /* the catalog keeps receipts, and notes namespaces and reused names */
         CATALOG_RULES_0_6      = 7, /* it orders drops by log position, and dates tokens by their creator's clock */
 };

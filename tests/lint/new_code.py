@@ -24,7 +24,7 @@ import node_tools
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BASE = "90f0cd721d16dc98c91b212c6ddd6a431eedec0e"  # release 0.3
-LATEST_RELEASE = "ead696f25a8c7f63a848876c044b957de981ca57"  # 0.5
+LATEST_RELEASE = "a1fbd78ed29a537b2019e08b4f40cd4661258267"  # 0.6
 CLANG_TIDY = "clang-tidy-14"
 
 

@@ -48,7 +48,7 @@ void check_new_configuration(world *w, raft_index index, const raft_configuratio
 
 void check_feature_level(world *w, const sim_node *n, raft_index index) {
         const uint32_t level = node_shadow(n, index)->level;
-        for (unsigned i = 0; i < w->node_count && level == RECORD_FEATURE_LEVEL; i++)
+        for (unsigned i = 0; i < w->node_count && level >= ID_FLOORS_LEVEL; i++)
                 if (w->nodes[i]->level < level && !w->nodes[i]->witness)
                         world_fail(w, "upgrade", "node %u appends entry %lu of feature level %u, which node %u lacks",
                                    n->number, (unsigned long) index, level, i);

@@ -72,7 +72,6 @@ static void use_latest_feature(world *w, sim_node *n) {
         Rq__TransactionStep step = RQ__TRANSACTION_STEP__INIT, *steps = &step;
         Rq__SqlEntry entry = RQ__SQL_ENTRY__INIT;
         Rq__Propose body = RQ__PROPOSE__INIT;
-        _Static_assert(ID_FLOORS_LEVEL == RECORD_FEATURE_LEVEL, "use a feature of the latest level here");
         step.n_floors = entry.n_steps = 1;
         step.floors = &floors;
         entry.steps = &steps;

@@ -151,7 +151,8 @@ void operator_start(world *w) {
                 sim_node *n = w->nodes[i];
                 n->bootstraps = i < w->founder_count;
                 n->held = !n->bootstraps;
-                n->installed_level -= is_older && n->bootstraps;
+                if (is_older && n->bootstraps) /* it lacks the latest feature that a leader can refuse */
+                        n->installed_level = ID_FLOORS_LEVEL - 1;
                 o->wanted[i] = n->bootstraps ? ROLE_VOTER : ROLE_NONE;
                 for (unsigned k = 0, at = 0; k < w->node_count; k++)
                         at += (unsigned) snprintf(n->join + at, sizeof n->join - at, "%s%s", k > 0 ? "," : "",

@@ -45,8 +45,8 @@ static void add_record(world *w, sim_node *n, const uint8_t *record) {
         };
         if (entry.kind == RECORD_SQL && request_decode(body, &request))
                 entry.request = request.number;
-        else if (entry.kind == RECORD_SQL) /* the operator's, with a feature of the latest level */
-                entry.level = RECORD_FEATURE_LEVEL;
+        else if (entry.kind == RECORD_SQL) /* the operator's, with an id floor */
+                entry.level = ID_FLOORS_LEVEL;
         if (entry.kind == RECORD_CONFIGURATION)
                 check_configuration_seen(w, header.index, entry.chain, body);
         rq_assert(rq_buf_append(&n->shadow, &entry, sizeof entry) >= 0);
