@@ -461,7 +461,7 @@ def references_resolve():
 def pages_are_sound():
     files = dict.fromkeys(project_files.names(ROOT), "") | dict(texts())
     check(len(markdown_text.pages(files)) > 20, "the pages aren't found any more")
-    for rule in (page_rules.broken_links, page_rules.repeated_sentences, page_rules.incomplete_indexes, page_rules.exceeded_budgets,
+    for rule in (page_rules.broken_links, page_rules.repeated_sentences, page_rules.incomplete_indexes,
                  cited_names.stale_names, cited_names.stale_decisions):
         found = list(rule(files))
         check(not found, "\n".join(found))

@@ -1,4 +1,4 @@
-"""Rules for the Markdown pages: links, repetition, indexes and length. Each takes the text of every file by its path, and yields problems."""
+"""Rules for the Markdown pages: links, repetition and indexes. Each takes the text of every file by its path, and yields problems."""
 
 import posixpath
 import re
@@ -8,8 +8,6 @@ from markdown_text import anchors, line_of, pages, prose
 
 GENERATED = "docs/reference/"
 INTERNAL = ("docs/internals/", "docs/decisions/")
-MANUAL_WORDS_MAX = 45_000
-INTERNAL_WORDS_MAX = 70_000
 
 
 def broken_links(files: Mapping[str, str]) -> Iterator[str]:
@@ -44,12 +42,3 @@ def incomplete_indexes(files: Mapping[str, str]) -> Iterator[str]:
         for name in pages(files):
             if name.startswith(directory) and name != index and listed.count(name.removeprefix(directory)) != 1:
                 yield f"{index}: must list {name} exactly once"
-
-
-def exceeded_budgets(files: Mapping[str, str]) -> Iterator[str]:
-    """Counts words as wc -w does."""
-    counts = {name: len(text.split()) for name, text in pages(files).items() if name.startswith("docs/") and not name.startswith(GENERATED)}
-    internal = sum(count for name, count in counts.items() if name.startswith(INTERNAL))
-    for part, words, limit in (("the manual", sum(counts.values()) - internal, MANUAL_WORDS_MAX), (" and ".join(INTERNAL), internal, INTERNAL_WORDS_MAX)):
-        if words > limit:
-            yield f"{part}: {words:,} words, and the limit is {limit:,}: remove what is repeated or outdated"

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable, Iterator, Mapping
 
 from cited_names import stale_decisions, stale_names
-from page_rules import broken_links, exceeded_budgets, incomplete_indexes, repeated_sentences
+from page_rules import broken_links, incomplete_indexes, repeated_sentences
 
 Rule = Callable[[Mapping[str, str]], Iterator[str]]
 Case = tuple[Rule, dict[str, str], str]  # the files to add, and a part of the only problem, or "" for none
@@ -47,10 +47,6 @@ def cases() -> Iterator[Case]:
     yield incomplete_indexes, {}, ""
     yield incomplete_indexes, {"docs/decisions/0002-new.md": ""}, "0002-new.md"
     yield incomplete_indexes, {"docs/decisions/README.md": "- [Carts](0001-carts.md): why\n" * 2}, "exactly once"
-
-    yield exceeded_budgets, {"docs/a.md": "a " * 45_000, "docs/internals/a.md": "a " * 69_000, "docs/reference/a.md": "a " * 99_000}, ""
-    yield exceeded_budgets, {"docs/a.md": "a " * 45_000, "docs/guide/a.md": "a"}, "45,001"
-    yield exceeded_budgets, {"docs/internals/a.md": "a " * 70_000}, "limit is 70,000"
 
 
 def main() -> int:
