@@ -1,6 +1,6 @@
 /* The versions of the protocol between the services of a node. Compare a peer's minor only with these names.
  *
- * Releases 0.1 to 0.5 have the minors 6, 13, 15, 17 and 18, so additions up to minor 6 need no check.
+ * Releases 0.1 to 0.6 have the minors 6, 13, 15, 17, 18 and 19, so additions up to minor 6 need no check.
  * proto/README.md lists the messages and fields of each minor. */
 #ifndef RQ_IPC_VERSIONS_H
 #define RQ_IPC_VERSIONS_H

@@ -141,8 +141,7 @@ class Nemesis:
         return self.members and self.members.joining
 
     def bears_years(self):
-        """A year's jump deletes idempotency records while a member of version 0.5 is left."""
-        return self.clocks and self.clocks.is_free and not (self.upgrade and self.upgrade.old)
+        return self.clocks and self.clocks.is_free
 
     def choose(self, only, without):
         """By words in their names."""

@@ -1,6 +1,6 @@
 /* The versions of the protocol between nodes. Compare a peer's minor only with these names.
  *
- * Releases 0.1 to 0.5 have the minors 3, 6, 7, 8 and 9. docs/internals/wire.md describes the messages. */
+ * Releases 0.1 to 0.6 have the minors 3, 6, 7, 8, 9 and 9. docs/internals/wire.md describes the messages. */
 #ifndef RQ_CONSENSUS_PEER_VERSIONS_H
 #define RQ_CONSENSUS_PEER_VERSIONS_H
 

@@ -4,8 +4,8 @@
 The log of version 0.1 has entries that its SQLite refused and a newer one knows: they come to the same where the new programs
 apply them. Another cluster has stopped for good, at writes that no node of version 0.1 gets past: with the new programs it
 goes on. The log of version 0.3 has undos, branch applies, loads and vectors whose rules changed in 0.4: they keep their outcome,
-and its history stays usable. Version 0.4 has named databases, and no access control. upgrade_databases.py upgrades version 0.5,
-and upgrade_undo.py replays logs with undos. The released versions are built once, in ~/.cache/rq.
+and its history stays usable. Version 0.4 has named databases, and no access control. upgrade_databases.py upgrades versions 0.5
+and 0.6, and upgrade_undo.py replays logs with undos. The released versions are built once, in ~/.cache/rq.
 """
 
 import argparse
@@ -32,7 +32,7 @@ from rqnode import Client as Connection, Node, Tally, exit_on_sigterm, send_sign
 from sql import extensions
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
-RELEASED = {"0.1": "2e36da3", "0.2": "776b435e", "0.3": "90f0cd72", "0.4": "3315c63f", "0.5": "ead696f2"}
+RELEASED = {"0.1": "2e36da3", "0.2": "776b435e", "0.3": "90f0cd72", "0.4": "3315c63f", "0.5": "ead696f2", "0.6": "a1fbd78e"}
 CORE_SERVICES = ("rq-consensus", "rq-gateway", "rq-store")
 SIDE_SERVICES = ("rq-backup", "rq-cdc")
 
@@ -58,7 +58,7 @@ def build_released(commit):
     """The programs of a released commit, or None if this clone doesn't have it."""
     cache = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "rq", "released-" + commit)
     programs = ("rqd", *CORE_SERVICES, *(SIDE_SERVICES if commit not in (RELEASED["0.1"], RELEASED["0.2"]) else ()),
-                *(("rqctl",) if commit in (RELEASED["0.4"], RELEASED["0.5"]) else ()))
+                *(("rqctl",) if commit not in (RELEASED["0.1"], RELEASED["0.2"], RELEASED["0.3"]) else ()))
     missing = [name for name in programs if not os.path.exists(os.path.join(cache, "bin", name))]
     if missing:
         if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit + "^{commit}"], stderr=subprocess.DEVNULL, check=False).returncode != 0:
@@ -876,7 +876,7 @@ def sql_of_0_4(old, args, tally):
         cluster.remove()
 
 
-TESTS = ((side_services, "0.5"), (backups_of_a_release, "0.5"),
+TESTS = ((side_services, "0.6"), (backups_of_a_release, "0.6"), (side_services, "0.5"), (backups_of_a_release, "0.5"),
          (from_0_4, "0.4"), (sql_of_0_4, "0.4"), (file_users, "0.4"), (services_of_0_4, "0.4"), (side_services, "0.4"), (backups_of_a_release, "0.4"),
          (from_0_3, "0.3"), (file_users, "0.3"), (services_of_0_3, "0.3"), (side_services, "0.3"),
          (from_0_2, "0.2"), (from_0_1, "0.1"), (stopped_0_1, "0.1"))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Clusters of versions 0.4 and 0.5 are upgraded node by node, while clients write and read every named database.
+"""Clusters of versions 0.4 to 0.6 are upgraded node by node, while clients write and read every named database.
 
 No request through rq-proxy may fail, and a direct request only while its own node restarts.
 """
@@ -105,7 +105,7 @@ def upgrade_under_load(c, cluster, headers_for, while_mixed):
                 while_mixed()
                 expect_agreement(c, cluster, clients, "after the upgrade of %s, under %s" % (node.node_id, leader.node_id))
         c.check(upgrade(last, c.args.rqd, clients) == 0, "the last node doesn't stop cleanly")
-        wait_for("feature level 7", LONG, lambda: all(state_of(node)["feature_level"] >= 7 for node in cluster))
+        wait_for("feature level 8", LONG, lambda: all(state_of(node)["feature_level"] >= 8 for node in cluster))
         execute(proxy, "INSERT INTO t(v) VALUES('last')", base="/databases/" + IDLE)
         expect_agreement(c, cluster, clients, "after the upgrade")
     finally:
@@ -181,6 +181,24 @@ def from_0_5_with_tokens(c):
         c.check(len(rows_of(node, "t", ["dropped"])[0]) == 1, "a database that version 0.5 has dropped")
 
 
+def from_0_6(c):
+    """SQL whose outcome changes at feature level 8 keeps that of version 0.6 on every node until the last one is upgraded."""
+    cluster = old_cluster(c, "0.6")
+    serial = itertools.count()
+
+    def outcomes():
+        table = "versions_%d" % next(serial)
+        execute(cluster[0], f"CREATE TABLE {table}(v REAL)", f"INSERT INTO {table} VALUES(5.0)", f"ALTER TABLE {table} ALTER COLUMN v TO v TEXT")
+        return [query(node, "SELECT v FROM " + table, "linearizable") for node in cluster]
+
+    def while_mixed():
+        for node in cluster:
+            c.check(state_of(node)["feature_level"] == 7, "the feature level of %s has risen too early" % node.node_id)
+        c.check((found := outcomes()) == [[("5",)]] * 3, "in the mixed cluster: %s" % found)
+
+    upgrade_under_load(c, cluster, lambda _: {}, while_mixed)
+
+
 if __name__ == "__main__":
-    sys.exit(cases.main([from_0_4, from_0_5_with_tokens], cases.Case, cases.arguments(__doc__).parse_args(),
-                        lambda _: None if all(build_released(RELEASED[v]) for v in ("0.4", "0.5")) else "this clone lacks the released commits"))
+    sys.exit(cases.main([from_0_4, from_0_5_with_tokens, from_0_6], cases.Case, cases.arguments(__doc__).parse_args(),
+                        lambda _: None if all(build_released(RELEASED[v]) for v in ("0.4", "0.5", "0.6")) else "this clone lacks the released commits"))

@@ -23,7 +23,7 @@ from replication.upgrade_databases import expect_no_divergence
 from rqnode import Node
 
 LONG = 120.0
-FEATURE_LEVELS = {"0.3": 4, "0.4": 5, "0.5": 6}
+FEATURE_LEVELS = {"0.3": 4, "0.4": 5, "0.5": 6, "0.6": 7}
 
 # Every table has the columns k and v, which no migration removes.
 SCHEMA = {
@@ -224,6 +224,10 @@ def logs_of_0_5(c):
     replay_seeds(c, "0.5")
 
 
+def logs_of_0_6(c):
+    replay_seeds(c, "0.6")
+
+
 # ---------------------------------------------------------------------------- history from before the upgrade
 
 SHAPES = ("k INTEGER PRIMARY KEY, v", "k TEXT PRIMARY KEY, v", "k, v")
@@ -323,6 +327,6 @@ if __name__ == "__main__":
     parser.add_argument("--seed", type=int, default=1, help="the first one. Odd seeds enforce foreign keys")
     parser.add_argument("--seeds", type=int, default=2, help="logs of each version")
     parser.add_argument("--steps", type=int, default=1000, help="requests in each log")
-    sys.exit(cases.main([logs_of_0_3, logs_of_0_4, logs_of_0_5, rolling_upgrade_from_0_4, rolling_upgrade_from_0_5, services_of_0_5],
+    sys.exit(cases.main([logs_of_0_3, logs_of_0_4, logs_of_0_5, logs_of_0_6, rolling_upgrade_from_0_4, rolling_upgrade_from_0_5, services_of_0_5],
                         cases.Case, parser.parse_args(),
                         lambda _: None if all(build_released(RELEASED[v]) for v in FEATURE_LEVELS) else "this clone lacks the released commits"))
