@@ -1,7 +1,7 @@
 # Writes the file `to`: SQLite's one-file source with the patches of packaging/sqlite/, in the order of their names.
 # Each says what it is for: first those that keep replicas alike or tell the store more, then those for speed.
 function(sqlite_patch from to)
-  file(GLOB patches ${CMAKE_SOURCE_DIR}/packaging/sqlite/*.patch)
+  file(GLOB patches CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/packaging/sqlite/*.patch)
   list(SORT patches)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${patches})
   set(state "")
