@@ -25,6 +25,7 @@ enum {
         PREPARE_BYTES_MAX    = 32 * 1024 * 1024,
         PREPARE_BYTES_FACTOR = 64, /* and so much more for each byte of its text */
         PREPARE_HIDE         = 0x40, /* a flag: packaging/sqlite/22-hidden-table.patch */
+        PREPARE_CHECK_COPIES = 0x08, /* a flag: packaging/sqlite/40-copied-names.patch */
 };
 
 struct statements {
@@ -102,6 +103,8 @@ void statements_follow_level(statements *s, uint32_t level) {
         s->followed_level = level;
         s->authorizer.recorder.as_0_5 = level < SQL_RULES_0_6;
 }
+
+uint32_t statements_followed_level(const statements *s) { return s->followed_level; }
 
 void statements_note_settings(statements *s, bool has_settings) {
         statements_forget(s);
@@ -224,7 +227,8 @@ static int prepare_piecewise(statements *s, rq_bytes sql, sqlite3_stmt **ret_stm
         /* This reads the schema, if it isn't in memory, and so not at the expense of the statement. If it fails, so
          * does the statement. */
         (void) sqlite3_table_column_metadata(s->db, "main", "sqlite_schema", NULL, NULL, NULL, NULL, NULL, NULL);
-        const unsigned flags = SQLITE_PREPARE_PERSISTENT | (s->followed_level < SQL_RULES_0_5 ? 0 : PREPARE_HIDE);
+        const unsigned flags = SQLITE_PREPARE_PERSISTENT | (s->followed_level < SQL_RULES_0_5 ? 0 : PREPARE_HIDE) |
+                               (s->followed_level < SQL_RULES_0_7 ? 0 : PREPARE_CHECK_COPIES);
         for (size_t size = PIECE_BYTES;; size *= 4) {
                 bool whole = size >= sql.size;
                 size_t given = whole ? sql.size : size;

@@ -36,8 +36,10 @@ rq_err statements_new(sqlite3 *db, statements_rules rules, const struct extensio
 void statements_set_level(statements *s, uint32_t level);
 
 /* The part of a level that an open transaction must share with its commit: whether sqlite_schema lists the table of
- * idempotency records, and which pragmas need a privilege. At first it is that of this build. */
+ * idempotency records, which pragmas need a privilege, how ALTER COLUMN converts values, and whether INSERT may copy a
+ * missing column. At first it is that of this build. */
 void statements_follow_level(statements *s, uint32_t level);
+uint32_t statements_followed_level(const statements *s);
 /* For PRAGMA data_version: the last entry that has changed what the next statements see. It may be an earlier one, but
  * never a later one, or a client would cache old rows under the new version. */
 void statements_set_changed_index(statements *s, uint64_t index);

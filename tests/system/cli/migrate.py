@@ -119,6 +119,26 @@ def files_of_tools(c):
         c.check(o.values(name, "SELECT v FROM t UNION ALL SELECT version FROM rq_migrations") == [1, 2, *versions.split()], f"the result of {files}")
 
 
+def a_column_name_is_no_value(c):
+    """drizzle-kit generates this rebuild for a change that also adds a column."""
+    o = Operator(c)
+    create, copy = "CREATE TABLE new_t(id, email)", 'INSERT INTO `new_t`("id", "email") SELECT "id", "email" FROM `t`'
+    files, message = {"1.sql": f"{create};\n{copy};\nDROP TABLE t;\nALTER TABLE new_t RENAME TO t;"}, "would get the text 'email'"
+    o.migrate(0, "1 at version 1", files, o.create(None, "CREATE TABLE t(id)"))
+    name = o.create(None, "CREATE TABLE t(id)", "INSERT INTO t VALUES(1)")
+    o.migrate(1, message, files, name, "--dry-run")
+    o.migrate(1, "1.sql:2: no such column", files, name)
+    caller = o.admin.within(name)
+    caller.sql(create)
+    for path, body in (("/db/execute", [copy]), ("/db/request?transaction", [copy]), ("/db/tx?write", [copy]),
+                       ("/v3/pipeline", {"requests": [{"type": "sequence", "sql": copy}]})):
+        response = caller.request("POST", path, body)
+        c.check(message.encode() in response.body, f"{path}: {response.body}")
+        if transaction := json.loads(response.body).get("transaction"):
+            caller.request("POST", f"/db/tx/{transaction}/commit")
+    c.check(o.values(name, "SELECT id FROM t UNION ALL SELECT email FROM new_t") == [1], "the rows have changed")
+
+
 def refused_files(c):
     o = Operator(c)
     name, first = o.create(), {"1_a.sql": "CREATE TABLE t(v)"}
@@ -299,5 +319,5 @@ def the_cluster_is_lost(c):
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--seed", type=int, default=1)
-    sys.exit(cases.main([files_of_tools, refused_files, foreign_keys, drops_agree_with_sqlite, history_and_failures, interrupted_and_twice_at_once, failovers,
-                         the_cluster_is_lost], cases.Case, parser.parse_args()))
+    sys.exit(cases.main([files_of_tools, a_column_name_is_no_value, refused_files, foreign_keys, drops_agree_with_sqlite, history_and_failures,
+                         interrupted_and_twice_at_once, failovers, the_cluster_is_lost], cases.Case, parser.parse_args()))
