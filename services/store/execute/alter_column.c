@@ -8,18 +8,21 @@
 
 #include "base/cleanup.h"
 #include "changes/capture.h"
+#include "feature_levels.h"
 
 typedef struct change {
         entry_context *c;
         sqlite3 *db;
         char *problem;
         const char *table, *column; /* without quotes */
-        bool has_converted;         /* rows may hold other values now */
+        bool enforces_keys;         /* foreign keys were enforced when the statement began */
+        bool converts;              /* the type or the collation changes, so rows may get other values */
 } change;
 
 /* What a column is. The texts are ours to free. */
 typedef struct column_facts {
         char *type, *collation, *shape; /* shape: keys, indexes and columns of the whole table */
+        char *default_sql;              /* NULL: the column is generated */
         int is_key, counts;             /* counts: AUTOINCREMENT */
 } column_facts;
 
@@ -27,6 +30,7 @@ static void free_facts(column_facts *f) {
         sqlite3_free(f->type);
         sqlite3_free(f->collation);
         sqlite3_free(f->shape);
+        sqlite3_free(f->default_sql);
 }
 
 __attribute__((format(printf, 2, 3)))
@@ -79,6 +83,11 @@ static int learn(change *a, const char *schema, column_facts *ret) {
         ret->collation = sqlite3_mprintf("%s", collation != NULL ? collation : "");
         if (ret->type == NULL || ret->collation == NULL)
                 return SQLITE_NOMEM;
+        const int code = ask(a, sqlite3_mprintf("SELECT coalesce(dflt_value, 'NULL') FROM pragma_table_info(%Q, %Q) "
+                                                "WHERE name = %Q COLLATE NOCASE", a->table, schema, a->column),
+                             &ret->default_sql);
+        if (code != SQLITE_OK)
+                return code;
         return ask(a,
                    sqlite3_mprintf("SELECT (SELECT json_group_array(json_array(name, pk, hidden) ORDER BY cid) "
                                    "FROM pragma_table_xinfo(%Q, %Q)) || (SELECT json_group_array(json_array(origin, "
@@ -112,19 +121,6 @@ static int compare(change *a, rq_bytes body, const column_facts *before, column_
 
 /* --- the change ---------------------------------------------------------------------------- */
 
-/* Rows that were there when the column was added don't have it: they show the default of the schema. */
-static int write_old_default(change *a) {
-        char *value;
-        int code = ask(a, sqlite3_mprintf("SELECT dflt_value FROM pragma_table_xinfo(%Q, 'main') WHERE name = %Q "
-                                          "COLLATE NOCASE", a->table, a->column), &value);
-        if (code == SQLITE_OK)
-                code = run(a, sqlite3_mprintf("UPDATE OR ABORT main.\"%w\" SET \"%w\" = \"%w\" WHERE \"%w\" IS (%s)",
-                                              a->table, a->column, a->column, a->column,
-                                              value != NULL ? value : "NULL"));
-        sqlite3_free(value);
-        return code;
-}
-
 static int write_schema(change *a, rq_bytes sql) {
         char *version;
         int code = ask(a, sqlite3_mprintf("PRAGMA main.schema_version"), &version);
@@ -145,14 +141,101 @@ static int write_schema(change *a, rq_bytes sql) {
         return code;
 }
 
+/* A row that predates ADD COLUMN doesn't store the column. SQLite computes its value from the schema's default and
+ * type, and SQL cannot tell such a row from the others. So every row is written before either changes.
+ *
+ * That stores the other columns' defaults, too, and may round one (REAL DEFAULT 9007199254740993). They are all
+ * assigned, so that their indexes follow. CHECKs are ignored: the new definition may relax one that a row violates. */
+static int store_values(change *a) {
+        char *assignments = NULL, *ignores_checks = NULL;
+        int code = ask(a, sqlite3_mprintf("SELECT group_concat(printf('\"%%w\" = \"%%w\"', name, name)) "
+                                          "FROM pragma_table_info(%Q, 'main') WHERE pk = 0", a->table), &assignments);
+        if (code == SQLITE_OK)
+                code = ask(a, sqlite3_mprintf("PRAGMA ignore_check_constraints"), &ignores_checks);
+        if (code == SQLITE_OK) {
+                code = run(a, sqlite3_mprintf("PRAGMA ignore_check_constraints = 1; UPDATE OR ABORT main.\"%w\" SET %s",
+                                              a->table, assignments));
+                const int restored = run(a, sqlite3_mprintf("PRAGMA ignore_check_constraints = %s", ignores_checks));
+                code = code != SQLITE_OK ? code : restored;
+        }
+        sqlite3_free(assignments);
+        sqlite3_free(ignores_checks);
+        return code;
+}
+
+/* Gives each value the new type, which the schema already has. The UPDATE finds a row's index entries by the new
+ * definition, so the indexes are rebuilt first. A REAL column stores 5.0 as the integer 5, and only its type made that
+ * a real again. */
+static int convert_values(change *a, const char *old_type) {
+        return run(a, sqlite3_mprintf("REINDEX main.\"%w\"; UPDATE OR ABORT main.\"%w\" SET \"%w\" = CASE WHEN "
+                                      "typeof(CAST(0 AS %Q)) = 'real' AND typeof(\"%w\") = 'integer' "
+                                      "THEN CAST(\"%w\" AS REAL) ELSE \"%w\" END",
+                                      a->table, a->table, a->column, old_type, a->column, a->column, a->column));
+}
+
+/* Counts the rows without a parent in the tables that reference the column. */
+static int count_orphans(change *a, long long *ret_count) {
+        char *count;
+        const int code = ask(a, sqlite3_mprintf(
+                "SELECT count(*) FROM (SELECT DISTINCT s.name FROM main.sqlite_schema s, "
+                "pragma_foreign_key_list(s.name, 'main') k WHERE s.type = 'table' AND k.\"table\" = %Q COLLATE NOCASE "
+                "AND k.\"to\" = %Q COLLATE NOCASE) child CROSS JOIN pragma_foreign_key_check(child.name, 'main') v "
+                "WHERE v.parent = %Q COLLATE NOCASE", a->table, a->column, a->table), &count);
+        if (count != NULL)
+                *ret_count = strtoll(count, NULL, 10);
+        sqlite3_free(count);
+        return code;
+}
+
+/* Another type or collation changes which values are equal, so a referencing row can lose its parent. */
+static int check_children(change *a, long long orphans_before) {
+        long long orphans = 0;
+        const int code = count_orphans(a, &orphans);
+        if (code != SQLITE_OK || orphans <= orphans_before)
+                return code;
+        return refuse(a, "FOREIGN KEY constraint failed: with the new definition of \"%.100s\", rows that reference it "
+                         "would have no parent. Update those rows first", a->column);
+}
+
+static int redefine(change *a, rq_bytes sql, const column_facts *before, const column_facts *after) {
+        if (before->default_sql == NULL)
+                return refuse(a, "ALTER COLUMN can't change a generated column: make a new table, and copy the rows");
+        long long orphans = -1;
+        int code = a->converts && a->enforces_keys ? count_orphans(a, &orphans) : SQLITE_OK;
+        if (code == SQLITE_ERROR) /* "foreign key mismatch": SQLite cannot check that table, before or after */
+                code = SQLITE_OK;
+        /* ADD COLUMN cannot add a key, so every row stores those. */
+        if (code == SQLITE_OK && !before->is_key &&
+            (a->converts || strcmp(before->default_sql, after->default_sql) != 0))
+                code = store_values(a);
+        if (code == SQLITE_OK)
+                code = write_schema(a, sql);
+        if (code == SQLITE_OK && a->converts)
+                code = convert_values(a, before->type);
+        return code == SQLITE_OK && orphans >= 0 ? check_children(a, orphans) : code;
+}
+
+/* For entries below SQL_RULES_0_7. It misses the rows that predate the column if the default has another value as an
+ * expression, as in TEXT DEFAULT 2.50, and it converts the real 5.0 like the integer 5. */
+static int redefine_as_0_6(change *a, rq_bytes sql, const column_facts *before) {
+        int code = run(a, sqlite3_mprintf("UPDATE OR ABORT main.\"%w\" SET \"%w\" = \"%w\" WHERE \"%w\" IS (%s)",
+                                          a->table, a->column, a->column, a->column, before->default_sql ?: "NULL"));
+        if (code == SQLITE_OK)
+                code = write_schema(a, sql);
+        if (code == SQLITE_OK && a->converts)
+                code = run(a, sqlite3_mprintf("REINDEX main.\"%w\"; UPDATE OR ABORT main.\"%w\" SET \"%w\" = \"%w\"",
+                                              a->table, a->table, a->column, a->column));
+        return code;
+}
+
 /* A dump of the table could not be loaded with a row that breaks its definition. */
-static int check_rows(change *a, bool keys) {
+static int check_rows(change *a) {
         char *said;
         int code = ask(a, sqlite3_mprintf("PRAGMA main.quick_check(%Q)", a->table), &said);
         if (code == SQLITE_OK && said != NULL && strcmp(said, "ok") != 0)
                 code = refuse(a, "a row breaks the new definition of \"%.100s\": %.200s", a->column, said);
         sqlite3_free(said);
-        if (code != SQLITE_OK || !keys)
+        if (code != SQLITE_OK || !a->enforces_keys)
                 return code;
         code = ask(a, sqlite3_mprintf("SELECT 1 FROM pragma_foreign_key_check(%Q, 'main')", a->table), &said);
         if (code == SQLITE_OK && said != NULL)
@@ -162,7 +245,7 @@ static int check_rows(change *a, bool keys) {
         return code;
 }
 
-static int apply(change *a, rq_bytes create, rq_bytes old, size_t body, const sql_alter *alter, bool keys) {
+static int apply(change *a, rq_bytes create, rq_bytes old, size_t body, const sql_alter *alter) {
         RQ_CLEANUP(free_facts) column_facts before = {0};
         RQ_CLEANUP(free_facts) column_facts after = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};
@@ -174,22 +257,17 @@ static int apply(change *a, rq_bytes create, rq_bytes old, size_t body, const sq
         int code = learn(a, "main", &before);
         if (code == SQLITE_OK)
                 code = compare(a, rq_bytes_of(sql.data + body, sql.size - body), &before, &after);
-        if (code == SQLITE_OK)
-                code = write_old_default(a);
-        if (code == SQLITE_OK)
-                code = write_schema(a, rq_buf_bytes(&sql));
         if (code != SQLITE_OK)
                 return code;
-        if (strcasecmp(before.type, after.type) != 0 || strcasecmp(before.collation, after.collation) != 0) {
-                code = run(a, sqlite3_mprintf("REINDEX main.\"%w\"; UPDATE OR ABORT main.\"%w\" SET \"%w\" = \"%w\"",
-                                              a->table, a->table, a->column, a->column));
-                a->has_converted = true;
-        }
-        return code == SQLITE_OK ? check_rows(a, keys) : code;
+        a->converts = strcasecmp(before.type, after.type) != 0 || strcasecmp(before.collation, after.collation) != 0;
+        code = statements_followed_level(a->c->statements) >= SQL_RULES_0_7
+                       ? redefine(a, rq_buf_bytes(&sql), &before, &after)
+                       : redefine_as_0_6(a, rq_buf_bytes(&sql), &before);
+        return code == SQLITE_OK ? check_rows(a) : code;
 }
 
 /* Finds the table, and the column in its text. */
-static int change_table(change *a, const sql_alter *alter, bool keys) {
+static int change_table(change *a, const sql_alter *alter) {
         char *create;
         rq_bytes old;
         size_t body;
@@ -203,16 +281,16 @@ static int change_table(change *a, const sql_alter *alter, bool keys) {
         else if (code == SQLITE_OK && !sql_alter_find(rq_bytes_text(create), a->column, &old, &body))
                 code = refuse(a, "no such column: \"%.100s\"", a->column);
         else if (code == SQLITE_OK)
-                code = apply(a, rq_bytes_text(create), old, body, alter, keys);
+                code = apply(a, rq_bytes_text(create), old, body, alter);
         sqlite3_free(create);
         return code;
 }
 
 /* The rows must fit the new type if a vector index is on the column. */
-static int change_table_with_vectors(change *a, const sql_alter *alter, bool keys) {
+static int change_table_with_vectors(change *a, const sql_alter *alter) {
         vector_guard *guard = &a->c->vectors;
         vector_guard_begin(guard, VECTOR_WATCH_INDEXES);
-        int code = change_table(a, alter, keys);
+        int code = change_table(a, alter);
         if (code != SQLITE_OK) {
                 (void) vector_guard_cancel(guard);
                 return code;
@@ -226,7 +304,7 @@ static int change_table_with_vectors(change *a, const sql_alter *alter, bool key
 static void record(const change *a, const sql_alter *alter) {
         char *text = sqlite3_mprintf("%.*s", (int) alter->text.size, (const char *) alter->text.data);
         capture_schema(a->c->capture, text != NULL ? text : "ALTER TABLE");
-        if (a->has_converted)
+        if (a->converts)
                 capture_reload(a->c->capture, a->table);
         sqlite3_free(text);
 }
@@ -260,12 +338,12 @@ int alter_column(entry_context *c, const sql_alter *alter, char problem[static A
         if (c->capture != NULL) /* rows are written that are as they were */
                 capture_attach(c->capture, NULL);
         const int triggers = set(c->db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0);
-        const int keys = set(c->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0);
+        a.enforces_keys = set(c->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0) != 0;
         const int64_t changes = sqlite3_total_changes64(c->db);
-        const int code = change_table_with_vectors(&a, alter, keys != 0);
+        const int code = change_table_with_vectors(&a, alter);
         c->functions.total_changes_base += sqlite3_total_changes64(c->db) - changes; /* the client hasn't made them */
         (void) set(c->db, SQLITE_DBCONFIG_ENABLE_TRIGGER, triggers);
-        (void) set(c->db, SQLITE_DBCONFIG_ENABLE_FKEY, keys);
+        (void) set(c->db, SQLITE_DBCONFIG_ENABLE_FKEY, a.enforces_keys);
         if (c->capture != NULL)
                 capture_attach(c->capture, c->db);
         if (c->capture != NULL && code == SQLITE_OK)

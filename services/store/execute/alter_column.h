@@ -1,6 +1,6 @@
 /* ALTER TABLE t ALTER COLUMN c TO c TEXT DEFAULT 'x', as libSQL has it: the text of the schema is changed, and the
- * table stays where it is. What its rows hold stays true: they get the new type, a row that had the old default keeps
- * it, and if one breaks the new definition, nothing is done. */
+ * table stays where it is. Every row keeps its value, converted to the new type as by INSERT. If a row violates the new
+ * definition, the statement fails. Entries below SQL_RULES_0_7 keep the outcomes of version 0.6, even wrong ones. */
 #ifndef RQ_STORE_ALTER_COLUMN_H
 #define RQ_STORE_ALTER_COLUMN_H
 

@@ -189,14 +189,21 @@ def from_0_6(c):
     def outcomes():
         table = "versions_%d" % next(serial)
         execute(cluster[0], f"CREATE TABLE {table}(v REAL)", f"INSERT INTO {table} VALUES(5.0)", f"ALTER TABLE {table} ALTER COLUMN v TO v TEXT")
+        ask(cluster[0], "POST", "/db/execute", [f'INSERT INTO {table}("v") SELECT "v" FROM (SELECT 1)'])
+        for node in cluster:    # An open transaction must get the results that its commit will get.
+            path = "/db/tx/" + document(ask(node, "POST", "/db/tx?write", ["CREATE TABLE scratch AS SELECT CAST(5 AS REAL) v"]))["transaction"]
+            document(ask(node, "POST", path, ["ALTER TABLE scratch ALTER COLUMN v TO v TEXT", "SELECT v FROM scratch", "DROP TABLE scratch"]))
+            response = ask(node, "POST", path + "/commit")
+            c.check(response.status == 200 and b"error" not in response.body, "a commit at %s: %r" % (node.node_id, response.body))
         return [query(node, "SELECT v FROM " + table, "linearizable") for node in cluster]
 
     def while_mixed():
         for node in cluster:
             c.check(state_of(node)["feature_level"] == 7, "the feature level of %s has risen too early" % node.node_id)
-        c.check((found := outcomes()) == [[("5",)]] * 3, "in the mixed cluster: %s" % found)
+        c.check((found := outcomes()) == [[("5",), ("v",)]] * 3, "in the mixed cluster: %s" % found)
 
     upgrade_under_load(c, cluster, lambda _: {}, while_mixed)
+    c.check((found := outcomes()) == [[("5.0",)]] * 3, "after the upgrade: %s" % found)
 
 
 if __name__ == "__main__":

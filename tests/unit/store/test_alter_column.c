@@ -2,9 +2,18 @@
 #include "entries.h"
 
 #include "core/sql_alter.h"
+#include "feature_levels.h"
 
 static int setup(void **state) {
         bench *b = bench_new();
+        bench_open(b);
+        *state = b;
+        return 0;
+}
+
+static int setup_with_keys(void **state) {
+        bench *b = bench_new();
+        b->foreign_keys = true;
         bench_open(b);
         *state = b;
         return 0;
@@ -94,12 +103,118 @@ static void test_a_rollback_takes_it_back(void **state) {
                           "\"values\":[[1]]},{}]\n");
 }
 
+/* Runs the statements as one entry, whose response must contain the text. */
+#define expect_in_response(b, text, ...)                         \
+        do {                                                     \
+                request(b, __VA_ARGS__);                         \
+                check_response(b, text);                         \
+        } while (0)
+
+static void check_response(bench *b, const char *text) {
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+        char *got = answers(b);
+        if (strstr(got, text) == NULL || (strstr(got, "\"error\"") == NULL) != (strstr(text, "\"error\"") == NULL))
+                fail_msg("expected %s in %s", text, got);
+        free(got);
+}
+
+static void expect_values(bench *b, const char *fee, const char *version) {
+        expect_in_response(b, fee, "CREATE TABLE t(id INTEGER PRIMARY KEY, version REAL); INSERT INTO t VALUES(1, 5.0)",
+                           "ALTER TABLE t ADD COLUMN fee TEXT DEFAULT 2.50",
+                           "ALTER TABLE t ALTER COLUMN fee TO fee TEXT DEFAULT '3.00'", "SELECT fee FROM t");
+        expect_in_response(b, version, "ALTER TABLE t ALTER COLUMN version TO version TEXT", "SELECT version FROM t");
+}
+
+static void test_values_are_kept(void **state) {
+        bench *b = *state;
+        expect_values(b, "[[\"2.50\"]]", "[[\"5.0\"]]");
+        expect_in_response(b, "[[\"pending\"]]", "ALTER TABLE t ADD COLUMN s DEFAULT pending",
+                           "CREATE TRIGGER never AFTER UPDATE ON t BEGIN SELECT raise(ABORT, 'fired'); END",
+                           "ALTER TABLE t ALTER COLUMN s TO s DEFAULT CURRENT_TIME", "SELECT s FROM t");
+        expect_in_response(b, "[[1]]", "ALTER TABLE t ADD COLUMN big REAL DEFAULT 9007199254740993",
+                           "CREATE INDEX i ON t(big)", "ALTER TABLE t ALTER COLUMN s TO s DEFAULT 1",
+                           "SELECT count(*) FROM t INDEXED BY i WHERE big = 9007199254740992.0");
+        expect_in_response(b, "\"error\":\"ALTER COLUMN can't change a generated column",
+                           "ALTER TABLE t ADD COLUMN g AS (id + 1)", "ALTER TABLE t ALTER COLUMN g TO g AS (id + 2)");
+}
+
+static void test_old_entries_keep_their_outcomes(void **state) {
+        bench *b = *state;
+        b->feature_level = SQL_RULES_0_6;
+        expect_values(b, "[[\"3.00\"]]", "[[\"5\"]]");
+        expect_in_response(b, "\"error\":\"no such column: pending", "ALTER TABLE t ADD COLUMN s DEFAULT pending",
+                           "ALTER TABLE t ALTER COLUMN s TO s DEFAULT 1");
+        expect_in_response(b, "\"error\":\"cannot UPDATE generated column", "ALTER TABLE t ADD COLUMN g AS (id + 1)",
+                           "ALTER TABLE t ALTER COLUMN g TO g AS (id + 2)");
+}
+
+static void test_a_violated_check_can_be_removed(void **state) {
+        bench *b = *state;
+        expect_in_response(b, "[[1]]", "CREATE TABLE t(a, b CHECK(b > 1))",
+                           "PRAGMA ignore_check_constraints = 1; INSERT INTO t VALUES(1, 1)", "SELECT b FROM t");
+        expect_in_response(b, "[[1]]", "ALTER TABLE t ALTER COLUMN b TO b DEFAULT 2", "SELECT b FROM t");
+        expect_in_response(b, "\"error\":\"CHECK constraint failed", "ALTER TABLE t ALTER COLUMN b TO b CHECK(b < 5)",
+                           "INSERT INTO t VALUES(1, 9)");
+}
+
+static void test_children_keep_their_parents(void **state) {
+        bench *b = *state;
+        expect_in_response(b, "[[2]]", "PRAGMA foreign_keys = OFF", "CREATE TABLE p(code TEXT COLLATE NOCASE UNIQUE)",
+                           "CREATE TABLE c(code REFERENCES p(code) ON UPDATE SET NULL)", "INSERT INTO p VALUES('a')",
+                           "INSERT INTO c VALUES('A'), ('an orphan')", "SELECT count(*) FROM c");
+        expect_in_response(b, "\"error\":\"FOREIGN KEY constraint failed: with the new definition",
+                           "ALTER TABLE p ALTER COLUMN code TO code TEXT UNIQUE");
+        expect_in_response(b, "[[\"A\"],[\"an orphan\"]]",
+                           "ALTER TABLE p ALTER COLUMN code TO code CLOB COLLATE NOCASE UNIQUE", "SELECT * FROM c");
+        expect_in_response(b, "[[\"a\"]]", "CREATE TABLE mismatch(x REFERENCES p(code), y REFERENCES p(missing))",
+                           "ALTER TABLE p ALTER COLUMN code TO code TEXT COLLATE NOCASE UNIQUE", "SELECT * FROM p");
+}
+
+static void test_a_rebuild_that_copies_a_missing_column(void **state) {
+        static const char copy[] = "INSERT INTO n(\"id\", \"email\") SELECT \"id\", \"email\" FROM t";
+        static const char *const refused[] = {
+                copy,
+                "INSERT OR IGNORE INTO n SELECT id, \"email\" FROM t",
+                "INSERT INTO n SELECT *, \"email\" FROM t RETURNING id",
+                "WITH old AS (SELECT id FROM t) REPLACE INTO n(email) SELECT DISTINCT \"email\" FROM old",
+        }, *const allowed[] = {
+                "INSERT INTO n(email) VALUES(\"email\"), (\"email\")",
+                "INSERT INTO n(email) SELECT \"email\"",
+                "INSERT INTO n(email) SELECT 'email' FROM t",
+                "INSERT INTO n(email) SELECT \"none\" FROM t",
+                "INSERT INTO n(email) SELECT \"Email\" FROM t",
+                "INSERT INTO n(email) SELECT \"email\" AS kind FROM t",
+                "INSERT INTO n(email) SELECT \"email\" || id FROM t",
+                "INSERT INTO n(email) SELECT \"phone\" FROM t UNION SELECT \"email\" FROM t",
+                "INSERT INTO n(email) SELECT \"email\" FROM (SELECT \"email\" AS email FROM t)",
+                "INSERT INTO n(email) SELECT \"email\" FROM n",
+                "CREATE TRIGGER r AFTER UPDATE ON t BEGIN INSERT INTO n(email) SELECT \"email\" FROM t; END; "
+                "UPDATE t SET id = 2",
+        };
+        bench *b = *state;
+        b->feature_level = SQL_RULES_0_6;
+        expect_in_response(b, "[[\"email\"]]", "CREATE TABLE t(id); CREATE TABLE n(id, g AS (1), email)",
+                           "INSERT INTO t VALUES(1)", copy, "SELECT email FROM n");
+        b->feature_level = SQL_RULES_0_7;
+        for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
+                expect_in_response(b, "\"error\":\"no such column: \\\"email\\\" in the source of INSERT", refused[i]);
+        expect_in_response(b, "[[1]]", "SELECT count(*) FROM n");
+        for (size_t i = 0; i < sizeof allowed / sizeof allowed[0]; i++)
+                expect_in_response(b, "rows_affected", allowed[i]);
+        expect_in_response(b, "[[0]]", "DELETE FROM t; DELETE FROM n", copy, "SELECT count(*) FROM n");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_text_of_a_table),
                 cmocka_unit_test_setup_teardown(test_rows_stay_what_they_are, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_what_is_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_rollback_takes_it_back, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_values_are_kept, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_old_entries_keep_their_outcomes, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_a_violated_check_can_be_removed, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_children_keep_their_parents, setup_with_keys, teardown),
+                cmocka_unit_test_setup_teardown(test_a_rebuild_that_copies_a_missing_column, setup, teardown),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
