@@ -6,6 +6,7 @@
 #include "sqlite/bundled_functions.h"
 #include "sqlite/connection.h"
 #include "sqlite/extensions.h"
+#include "sqlite/keep_bugs.h"
 #include "sqlite/math_functions.h"
 #include "sqlite/vector_search.h"
 #include "storage/files.h"
@@ -135,6 +136,7 @@ void entry_context_done(entry_context *c) {
 void entry_follow_level(entry_context *c, uint32_t level) {
         c->functions.hides_seed = level >= SQL_RULES_0_5;
         c->open.is_unlimited = level >= SQL_RULES_0_6;
+        rq_sqlite_keep_bugs(c->db, level < SQL_RULES_0_7);
         statements_follow_level(c->statements, level);
 }
 

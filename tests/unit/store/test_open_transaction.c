@@ -19,6 +19,7 @@ typedef struct client {
         transactions *all;
         rq_uuid id;
         uint64_t clock_start_us; /* 0: the machine's clock is right */
+        uint32_t feature_level;  /* of the cluster; 0: unknown */
         char answer[4096]; /* of the last step */
         rq_buf entry;      /* of the commit */
 } client;
@@ -60,6 +61,7 @@ static step_outcome step_of(client *c, Rq__Interactive__Step kind, const char *s
         interactive.id = (ProtobufCBinaryData) { RQ_UUID_BYTES, c->id.bytes };
         interactive.step = kind;
         interactive.clock_start_us = c->clock_start_us;
+        interactive.feature_level = c->feature_level;
         interactive.step_budget = c->b->step_budget;
         query.interactive = &interactive;
         query.statements = statements;
@@ -751,12 +753,41 @@ static void test_a_quick_one_begins_at_once(void **state) {
         all = transactions_free(all);
 }
 
+/* The commit checks what the steps have read, so they need SQLite's bugs exactly if the commit's level has them. */
+static void test_steps_have_the_corrections_of_their_commit(void **state) {
+        static const char read[] = "SELECT count(*) AS n FROM t WHERE 2 NOT IN (SELECT x FROM t)";
+        static const struct { uint32_t cluster, commit; const char *rows; bool is_kept; } cases[] = {
+                { SQL_RULES_0_6, SQL_RULES_0_6, ROWS("n", "integer", "[2]"), true },
+                { SQL_RULES_0_7, SQL_RULES_0_6, ROWS("n", "integer", "[0]"), false },
+                { SQL_RULES_0_6, SQL_RULES_0_6, ROWS("n", "integer", "[2]"), true },
+                { SQL_RULES_0_7, SQL_RULES_0_7, ROWS("n", "integer", "[0]"), true }, /* the first write at that level */
+                { SQL_RULES_0_6, SQL_RULES_0_6, ROWS("n", "integer", "[0]"), true }, /* the level never falls */
+        };
+        bench *b = *state;
+        b->feature_level = SQL_RULES_0_6;
+        entry(b, "CREATE TABLE t(x); CREATE INDEX i ON t(x DESC); INSERT INTO t VALUES(1), (NULL); CREATE TABLE u(v)");
+        assert_int_equal(run_queued(b, 0), RQ_OK);
+        free(answers(b));
+        transactions *all = transactions_of(b);
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+                client c = { .b = b, .all = all, .id = rq_uuid_random(), .feature_level = cases[i].cluster };
+                assert_int_equal(step(&c, RQ__INTERACTIVE__STEP__BEGIN, NULL), STEP_DONE);
+                run(&c, read, cases[i].rows);
+                run(&c, "REPLACE INTO u(rowid) VALUES(1)", WROTE(1));
+                b->feature_level = cases[i].commit;
+                commit(&c);
+                assert_answers(b, cases[i].is_kept ? KEPT "\n" : clash);
+        }
+        all = transactions_free(all);
+}
+
 int main(void) {
 #define APPLIED(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
         const struct CMUnitTest tests[] = {
                 APPLIED(test_it_is_seen_by_nobody_until_it_is_kept),
                 APPLIED(test_the_time_where_the_clock_is_off),
                 APPLIED(test_what_it_saw_has_changed),
+                APPLIED(test_steps_have_the_corrections_of_their_commit),
                 APPLIED(test_what_is_rolled_back_does_not_begin),
                 APPLIED(test_no_step_overtakes_a_rollback),
                 APPLIED(test_a_quick_one_begins_at_once),
