@@ -115,7 +115,8 @@ def of_value(v):
 
 
 def of_stmt(stmt):
-    return dict(stmt, args=[of_value(v) for v in stmt.get("args", [])])
+    named = [dict(arg, value=of_value(arg["value"])) for arg in stmt.get("named_args", [])]
+    return dict(stmt, args=[of_value(v) for v in stmt.get("args", [])], named_args=named)
 
 
 def of_condition(c):
