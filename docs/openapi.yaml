@@ -85,7 +85,7 @@ tags:
       | `code` | meaning | action |
       |---|---|---|
       | `SQLITE_BUSY` | Nothing was done. If `extended_code` is `TRANSACTION_CONFLICT` or `NOT_COMMITTED`, the transaction was rolled back | Retry the statement or transaction |
-      | `SQLITE_ABORT` | The transaction was lost because of a restart, a timeout or a switch to another node | Send `ROLLBACK` or `COMMIT` to clear the error. Other statements fail until then |
+      | `SQLITE_ABORT` | The transaction was lost because of a restart, a timeout or a switch to another node, or a script failed between its `BEGIN` and `COMMIT` | Send `ROLLBACK` or `COMMIT` to clear the error. Other statements fail until then |
       | `RESULT_LOST`, `ALREADY_APPLIED` | The write ran, but its result is unavailable | Don't repeat it |
       | `OUTCOME_UNKNOWN` | The write or `COMMIT` may have been applied | After `COMMIT`, check the outcome as described below |
 
@@ -333,7 +333,6 @@ paths:
         - {$ref: '#/components/parameters/exclusive'}
         - {$ref: '#/components/parameters/pretty'}
         - {$ref: '#/components/parameters/timings'}
-        - {$ref: '#/components/parameters/transaction'}
         - {$ref: '#/components/parameters/associative'}
         - {$ref: '#/components/parameters/session'}
         - {$ref: '#/components/parameters/blob_array'}
@@ -371,7 +370,6 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/pretty'}
         - {$ref: '#/components/parameters/timings'}
-        - {$ref: '#/components/parameters/transaction'}
         - {$ref: '#/components/parameters/associative'}
         - {$ref: '#/components/parameters/blob_array'}
         - {$ref: '#/components/parameters/qualify_columns'}

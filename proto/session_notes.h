@@ -27,6 +27,7 @@ enum {
         SESSION_LOST_TOTAL   = 4,
         SESSION_LOST_ALL     = 7,
         SESSION_GUARD_MAX    = 1023,
+        SESSION_DEFERS_KEYS  = 4,   /* among the settings: PRAGMA defer_foreign_keys. From SQL_RULES_0_7 on */
 };
 #define SESSION_NUMBERS_LOST "not known, since the last write or its answer was lost"
 #define SESSION_NOTES_UNREADABLE "the notes of this session can't be read: begin a new one"
@@ -36,6 +37,14 @@ enum {
 static inline bool session_is_of(rq_bytes entry) {
         /* Field 23, its size, and its field 1: both are bytes to Protobuf. */
         return entry.size >= 4 && entry.data[0] == 0xba && entry.data[1] == 0x01 && entry.data[3] == 0x0a;
+}
+
+/* False: foreign keys were not deferred. */
+static inline bool session_notes_end_deferral(session_notes *notes) {
+        const bool was_deferred = (notes->said & SESSION_DEFERS_KEYS) != 0;
+        notes->said &= ~(uint32_t) SESSION_DEFERS_KEYS;
+        notes->on &= ~(uint32_t) SESSION_DEFERS_KEYS;
+        return was_deferred;
 }
 
 /* False: it isn't such a text. */

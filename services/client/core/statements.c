@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "base/sql_pragma.h"
 #include "base/sql_scan.h"
 
 /* CREATE TRIGGER holds statements of its own: it ends with "; END ;". */
@@ -77,11 +78,9 @@ statement_kind statement_kind_of(rq_bytes text) {
 }
 
 bool statement_tunes(rq_bytes text) {
-        size_t at = 0;
-        if (!sql_word_is(next_word(text, &at), "pragma"))
-                return false;
-        const rq_bytes name = next_word(text, &at);
-        return sql_word_is(name, "journal_mode") || sql_word_is(name, "locking_mode") || sql_word_is(name, "encoding");
+        sql_pragma p;
+        return sql_pragma_read(text, &p) && (sql_word_is(p.name, "journal_mode") ||
+                                             sql_word_is(p.name, "locking_mode") || sql_word_is(p.name, "encoding"));
 }
 
 bool statement_adds_rows(rq_bytes text) {
@@ -128,19 +127,6 @@ bool statement_drops_table(rq_bytes text, rq_buf *name) {
         if (sql_word_is(next_word(text, &behind), "if") && sql_word_is(next_word(text, &behind), "exists"))
                 at = behind;
         return next_qualified_name(text, &at, name);
-}
-
-bool statement_read_pragma(rq_bytes text, rq_buf *name, rq_buf *value) {
-        size_t at = 0;
-        if (!sql_word_is(next_word(text, &at), "pragma") || !next_qualified_name(text, &at, name))
-                return false;
-        const bool is_call = skip_symbol(text, &at, '(');
-        if (is_call || skip_symbol(text, &at, '=')) {
-                const bool is_negative = !skip_symbol(text, &at, '+') && skip_symbol(text, &at, '-');
-                if (!next_name(text, &at, value) || (is_negative && rq_buf_prepend(value, rq_bytes_text("-")) < 0))
-                        return false;
-        }
-        return (!is_call || skip_symbol(text, &at, ')')) && (skip_symbol(text, &at, ';') || at == text.size);
 }
 
 bool statement_may_write(rq_bytes text) {

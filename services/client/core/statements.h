@@ -32,9 +32,6 @@ bool statement_adds_rows(rq_bytes text);
 /* Whether it is a DROP TABLE. *name gets the name of the table, without quotes. False also without memory. */
 bool statement_drops_table(rq_bytes text, rq_buf *name);
 
-/* Whether it is a well-formed PRAGMA. The buffers get its name and its value, if any, without quotes. */
-bool statement_read_pragma(rq_bytes text, rq_buf *name, rq_buf *value);
-
 /* Whether it may change anything, as far as its words tell. */
 bool statement_may_write(rq_bytes text);
 

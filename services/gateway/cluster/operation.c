@@ -71,6 +71,9 @@ void operation_settle_session(exchange *ex) {
                 ex->op->session[0] = '\0';
                 return;
         }
+        /* Older versions may lose it before the first statement, and not on all nodes alike. */
+        if (node->feature_level < SQL_RULES_0_7 && session_notes_end_deferral(&now))
+                session_notes_write(&now, ex->op->session);
         if (now.database != ex->params.database) { /* it has just begun: other databases' sessions are refused */
                 now.database = ex->params.database;
                 session_notes_write(&now, ex->op->session);

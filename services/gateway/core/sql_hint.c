@@ -3,16 +3,10 @@
 #include <strings.h>
 
 #include "base/assert.h"
+#include "base/sql_pragma.h"
 #include "base/sql_scan.h"
 
 static rq_bytes skip(rq_bytes s, size_t n) { return rq_bytes_of(s.data + n, s.size - n); }
-
-static rq_bytes skip_blanks(rq_bytes s) {
-        size_t n = 0;
-        while (n < s.size && sql_scan_is_space(s.data[n]))
-                n++;
-        return skip(s, n);
-}
 
 /* Skips blanks, comments and empty statements. */
 static inline rq_bytes skip_nothing(rq_bytes s) {
@@ -63,40 +57,9 @@ bool sql_is_plain_read(rq_bytes sql) {
                is_keyword(word, "explain");
 }
 
-static bool is_on(rq_bytes value) {
-        return sql_word_is(value, "on") || sql_word_is(value, "yes") || sql_word_is(value, "true") ||
-               (value.size > 0 && value.data[0] >= '1' && value.data[0] <= '9');
-}
-
-/* Takes PRAGMA schema.name = value, or name(value). *rest becomes what follows the value. Returns
- * the character before the value. ';': there is none, the PRAGMA asks. 0: it is another statement. */
-static char take_pragma(rq_bytes *rest, rq_bytes *ret_name, rq_bytes *ret_value) {
-        *rest = skip_blanks(*rest);
-        if (!sql_word_is(take_word(rest), "pragma"))
-                return 0;
-        *rest = skip_blanks(*rest);
-        *ret_name = take_word(rest);
-        if (rest->size > 0 && rest->data[0] == '.') { /* that was the schema */
-                *rest = skip(*rest, 1);
-                *ret_name = take_word(rest);
-        }
-        *rest = skip_blanks(*rest);
-        if (rest->size == 0 || (rest->data[0] != '=' && rest->data[0] != '('))
-                return ';';
-        const char before = (char) rest->data[0];
-        *rest = skip_blanks(skip(*rest, 1));
-        if (rest->size > 0 && (rest->data[0] == '\'' || rest->data[0] == '"'))
-                *rest = skip(*rest, 1);
-        *ret_value = take_word(rest);
-        return before;
-}
-
 bool sql_is_refused_pragma(rq_bytes sql) {
-        rq_bytes name, value;
-        if (take_pragma(&sql, &name, &value) != '=')
-                return false;
-        return (sql_word_is(name, "journal_mode") && !sql_word_is(value, "wal")) ||
-               (sql_word_is(name, "query_only") && is_on(value));
+        sql_pragma pragma;
+        return sql_pragma_read(sql, &pragma) && sql_pragma_is_disallowed(&pragma);
 }
 
 static const struct { const char *name, *text[2], *answer[2];
@@ -113,17 +76,18 @@ static const struct { const char *name, *text[2], *answer[2];
 };
 
 sql_setting sql_setting_of(rq_bytes sql, sql_setting_act *ret_act) {
-        rq_bytes rest = skip_nothing(sql), name, value = {0};
-        const char before = take_pragma(&rest, &name, &value);
-        if (before == 0)
+        sql_pragma pragma;
+        if (!sql_pragma_read(skip_nothing(sql), &pragma) || !sql_is_empty(pragma.rest) ||
+            (pragma.schema.size > 0 && !sql_word_is(pragma.schema, "main")))
                 return SQL_SETTINGS;
-        while (rest.size > 0 && strchr("'\")", rest.data[0]) != NULL)
-                rest = skip(rest, 1);
-        *ret_act = before == ';' ? SQL_ASKS : is_on(value) ? SQL_SETS_ON : SQL_SETS_OFF;
+        const sql_boolean value = sql_pragma_boolean(pragma.value);
+        if (pragma.has_value && value == SQL_BOOLEAN_UNKNOWN) /* it may be a syntax error */
+                return SQL_SETTINGS;
+        *ret_act = !pragma.has_value ? SQL_ASKS : value == SQL_BOOLEAN_ON ? SQL_SETS_ON : SQL_SETS_OFF;
         size_t i = 0;
-        while (i < SQL_SETTINGS && !sql_word_is(name, settings[i].name))
+        while (i < SQL_SETTINGS && !sql_word_is(pragma.name, settings[i].name))
                 i++;
-        return skip_nothing(rest).size == 0 ? (sql_setting) i : SQL_SETTINGS;
+        return (sql_setting) i;
 }
 
 const char *sql_setting_text(sql_setting setting, bool on) { return settings[setting].text[on]; }
@@ -280,15 +244,45 @@ bool sql_next_statement(sql_walk *w, rq_bytes *ret_at, sql_move *ret_move, rq_by
         return false;
 }
 
-bool sql_only_reads(rq_bytes sql) {
+/* holds: gets the text from a statement on. */
+static bool any_statement(rq_bytes sql, bool (*holds)(rq_bytes at)) {
         sql_walk walk = { .rest = sql };
         rq_bytes at, name;
         sql_move move;
         while (sql_next_statement(&walk, &at, &move, &name))
-                if (!sql_is_plain_read(at))
-                        return false;
-        return true;
+                if (holds(at))
+                        return true;
+        return false;
 }
+
+static bool is_more_than_read(rq_bytes at) { return !sql_is_plain_read(at); }
+
+bool sql_only_reads(rq_bytes sql) { return !any_statement(sql, is_more_than_read); }
+
+static bool changes_rows(rq_bytes verb) {
+        return sql_word_is(verb, "insert") || sql_word_is(verb, "replace") || sql_word_is(verb, "update") ||
+               sql_word_is(verb, "delete");
+}
+
+/* The verb of WITH is the first word that follows a closing parenthesis at the top level, other than AS. */
+static bool is_write(rq_bytes at) {
+        rq_bytes rest = at;
+        if (!is_keyword(take_word(&rest), "with"))
+                return !sql_may_be_read(at);
+        size_t depth = 0;
+        for (size_t i = 0; i < rest.size && rest.data[i] != ';'; i = sql_scan(rest, i).end) {
+                depth += rest.data[i] == '(';
+                if (rest.data[i] != ')' || --depth > 0)
+                        continue;
+                rq_bytes after = skip(rest, sql_scan_skip_space(rest, i + 1));
+                const rq_bytes word = take_word(&after);
+                if (word.size > 0 && !is_keyword(word, "as"))
+                        return changes_rows(word);
+        }
+        return false;
+}
+
+bool sql_has_write(rq_bytes sql) { return any_statement(sql, is_write); }
 
 bool sql_ends_transaction(rq_bytes sql) {
         rq_bytes name;
@@ -298,16 +292,24 @@ bool sql_ends_transaction(rq_bytes sql) {
 
 bool sql_only_changes_rows(rq_bytes sql) {
         rq_bytes rest = skip_nothing(sql);
-        const rq_bytes word = take_word(&rest);
-        if (!sql_word_is(word, "insert") && !sql_word_is(word, "replace") && !sql_word_is(word, "update") &&
-            !sql_word_is(word, "delete"))
+        if (!changes_rows(take_word(&rest)))
                 return false;
         const uint8_t *semicolon = memchr(rest.data, ';', rest.size);
         return semicolon == NULL || semicolon + 1 == rest.data + rest.size || is_alone(sql);
 }
 
+static bool can_make_temporary(rq_bytes at) {
+        sql_pragma pragma;
+        if (sql_pragma_read(at, &pragma))
+                return pragma.has_value && sql_word_is(pragma.schema, "temp");
+        const rq_bytes verb = take_word(&at);
+        return verb.size == 0 || verb.data[0] >= 0x80 /* a byte order mark */ || is_keyword(verb, "create") ||
+               is_keyword(verb, "analyze");
+}
+
 bool sql_may_make_temporary(rq_bytes sql) {
-        return sql.size > 0 && !sql_only_changes_rows(sql) && sql_mentions(sql, "temp");
+        return sql.size > 0 && !sql_only_changes_rows(sql) && sql_mentions(sql, "temp") &&
+               any_statement(sql, can_make_temporary);
 }
 
 bool sql_mentions(rq_bytes sql, const char *word) {

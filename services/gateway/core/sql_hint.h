@@ -21,10 +21,10 @@ bool sql_is_empty(rq_bytes sql);
 bool sql_is_plain_read(rq_bytes sql);
 /* Whether that holds for every statement of the text. */
 bool sql_only_reads(rq_bytes sql);
+/* Whether one of its statements is neither a query nor a pragma. */
+bool sql_has_write(rq_bytes sql);
 
-/* Whether it is a pragma that would change how the database file is written. A request with one is
- * refused as a whole, before anything runs, as clients of rqlite expect. The store refuses other
- * spellings of the same. */
+/* Whether the text begins with a disallowed pragma (base/sql_pragma.h). The store finds those that come later. */
 bool sql_is_refused_pragma(rq_bytes sql);
 
 /* Pragmas that hold for a connection, and so for a client that believes to have one. Their order is
@@ -39,7 +39,8 @@ typedef enum sql_setting {
 
 typedef enum sql_setting_act { SQL_SETS_OFF, SQL_SETS_ON, SQL_ASKS } sql_setting_act;
 
-/* Which of these pragmas the text is; SQL_SETTINGS: it is none, or something else is there, too. */
+/* Which of these pragmas the text is. SQL_SETTINGS: it is none, has an unusual form, or is not alone. The store runs
+ * such a text, and returns the setting in the session state. */
 sql_setting sql_setting_of(rq_bytes sql, sql_setting_act *ret_act);
 /* The first gives SQL that makes the setting, the second SQL that answers what SQLite would if it
  * were made. */
@@ -79,8 +80,8 @@ bool sql_next_statement(sql_walk *walk, rq_bytes *ret_at, sql_move *ret_move, rq
 /* Whether the text is one INSERT, REPLACE, UPDATE or DELETE. It makes nothing, and begins or ends no transaction. */
 bool sql_only_changes_rows(rq_bytes sql);
 
-/* Whether the text says TEMP or TEMPORARY, and does more than change rows. If the word means nothing there, the text
- * takes a detour. */
+/* Whether the text says TEMP or TEMPORARY, and any of its statements can create something. If the word means nothing
+ * there, the text takes a detour. */
 bool sql_may_make_temporary(rq_bytes sql);
 
 /* Whether the word, of at least four letters, occurs anywhere, in any case, even in a string or a longer word. */

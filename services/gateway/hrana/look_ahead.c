@@ -18,6 +18,8 @@ static bool heeds(const hrana_stream *s, const hrana_statement *statement) {
 
 static bool writes(const hrana_stream *s, const hrana_statement *statement) {
         rq_bytes sql;
+        if (is_known(s, statement, &sql) && sql.size <= SCANNING_LOOP_BYTES_MAX)
+                return sql_has_write(sql);
         return hrana_stream_sql(s, &statement->sql, &sql) && !sql_may_be_read(sql);
 }
 

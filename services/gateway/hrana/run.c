@@ -385,6 +385,7 @@ static void start_batch_transaction(hrana_run *run, rq_bytes begin) {
                                                           .reads_only = reads_only });
                 return;
         }
+        session_end_deferral(run->work.session);
         step_done(run, NULL); /* nothing is to be done */
         step_done(run, NULL);
 }
@@ -502,7 +503,7 @@ void hrana_run_init(hrana_run *run, hrana_stream *stream, exchange *client, void
         static const session_protocol protocol = {
                 .put = put, .on_result = on_result, .resume = on_step, .is_followed = is_followed,
                 .before_call = before_call, .after_call = after_call, .is_self_contained = is_self_contained,
-                .typed = true,
+                .typed = true, .awaits_rollback = true,
         };
         *run = (hrana_run) { .stream = stream, .done = done };
         session_work_init(&run->work, &protocol, &stream->session, client);

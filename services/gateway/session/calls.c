@@ -198,6 +198,15 @@ static void propose_transaction(exchange *ex) {
                 propose(ex, on_committed);
 }
 
+/* The transaction has written nothing, so no entry returns a result. It may have changed a setting. */
+static void on_committed_without_entry(exchange *ex) {
+        const char *state = ex->op->done_status.session;
+        char document[32 + SESSION_NOTES_BYTES] = "{\"results\":[{}]";
+        if (state[0] != '\0')
+                (void) snprintf(document, sizeof document, "{\"results\":[{}],\"session\":\"%s\"", state);
+        on_done(ex, 200, rq_bytes_text(document));
+}
+
 /* The store has responded to COMMIT. */
 static void on_prepared(exchange *ex, unsigned status, rq_bytes document) {
         operation *op = ex->op;
@@ -208,7 +217,7 @@ static void on_prepared(exchange *ex, unsigned status, rq_bytes document) {
         } else if (status != 200 || !transaction_has_ended(op->done_status.transaction) || op->result_cut) {
                 on_done(ex, status, document);
         } else if (op->done_status.transaction != TX_PREPARED) {
-                on_done(ex, 200, rq_bytes_text("{\"results\":[{}]"));
+                on_committed_without_entry(ex);
         } else if (!ex->may_write && ex->identity != NULL) {
                 const failure_answer denial = permit_deny(
                         ex->identity, "a privilege to write (insert, update or delete): nothing was committed");
@@ -392,19 +401,19 @@ exchange *call_of(const exchange *client) {
         return is_its_call ? ex : NULL;
 }
 
-void call_cancel(const exchange *client, bool steps) {
+bool call_cancel(const exchange *client, bool steps) {
         exchange *ex = call_of(client);
         if (ex == NULL)
-                return;
+                return false;
         const call_kind kind = kind_of(ex);
         const rq_uuid transaction = ex->op->interactive.id;
         const uint64_t database = ex->params.database;
-        if (!call_is_step(kind) && ex->op->way != WAY_PROPOSE) {
-                backend_on_gone(ex);
-        } else if (steps && (kind == CALL_BEGIN || kind == CALL_RUN)) {
-                backend_on_gone(ex);
+        if (call_is_step(kind) ? !steps || kind > CALL_RUN : ex->op->way == WAY_PROPOSE)
+                return false;
+        backend_on_gone(ex);
+        if (call_is_step(kind))
                 call_discard(client->gw, database, &transaction);
-        }
+        return true;
 }
 
 bool call_end(const exchange *client, const failure_answer *why) {

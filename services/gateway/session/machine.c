@@ -81,6 +81,8 @@ static const struct {
         { BY_SAVEPOINT, ON(FAILED) | NO_RESPONSE,       { PHASE_IDLE, DO_REPORT, true } },
         { BY_SAVEPOINT | PENDING, ON(REFUSED),          { PHASE_IDLE, DO_REPORT, false } },
         { BY_SAVEPOINT, ENDED | GONE,                   { PHASE_IDLE, DO_REPORT, false } },
+        /* In SQLite that transaction would still be open, so the next statements must not commit by themselves. */
+        { IDLE, ON(LEFT_OPEN),                          { PHASE_ABORTED, DO_REPORT, false } },
         /* A deferred foreign key is violated, or the COMMIT may be sent again. */
         { COMMITTING, STAYS_OPEN,                       { PHASE_OPEN, DO_REPORT, false } },
         { COMMITTING | RESOLVING_COMMIT, ON(ENDED_OK),  { PHASE_IDLE, DO_SUCCEED, false } },

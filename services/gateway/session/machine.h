@@ -48,6 +48,8 @@ typedef enum session_event {
         ON_ABANDON,          /* nobody will receive the outcome of the step in progress */
         ON_RESET,            /* the gateway ends the transaction */
         ON_READ_ONLY,        /* a user who may not write, and so cannot ask the log, is about to end the transaction */
+        /* Valid right after DO_AUTOCOMMIT outside of a transaction. */
+        ON_LEFT_OPEN,        /* a script has failed inside a transaction of its own, which the store has rolled back */
         SESSION_EVENT_COUNT,
 } session_event;
 

@@ -38,8 +38,7 @@ void plan_request(rq_bytes run, request_plan *plan) {
         plan->only_ends = holds_for_all(run, sql_ends_transaction);
         plan->is_one_setting = is_one_setting(run);
         plan->needs_session = plan->has_token &&
-                              (plan->is_one_setting || cut_run(run, 0) < run.size ||
-                               (!holds_for_all(run, sql_may_be_read) && plan_may_make_temporary(run)));
+                              (plan->is_one_setting || cut_run(run, 0) < run.size || plan_may_make_temporary(run));
 }
 
 /* --- the next statements of a request --------------------------------------------------- */
@@ -102,8 +101,6 @@ void plan_text(rq_bytes sql, text_plan *ret_plan) {
         p->is_mistyped = p->move == SQL_BEGIN && sql_begin_has_error(sql, p->begin_error);
         p->may_be_read = sql_may_be_read(sql);
         p->is_plain_read = p->may_be_read && sql_is_plain_read(sql);
-        const bool may_be_pragma = p->may_be_read && !p->is_plain_read;
         p->act = SQL_ASKS;
-        p->setting = may_be_pragma ? sql_setting_of(sql, &p->act) : SQL_SETTINGS;
-        p->may_set_keys = may_be_pragma && sql_mentions(sql, "foreign_keys");
+        p->setting = p->may_be_read && !p->is_plain_read ? sql_setting_of(sql, &p->act) : SQL_SETTINGS;
 }

@@ -57,7 +57,6 @@ typedef struct text_plan {
         sql_setting setting;
         sql_setting_act act;
         bool may_be_read, is_plain_read;
-        bool may_set_keys;   /* it looks like a read, but may change foreign_keys */
         char begin_error[SQL_BEGIN_ERROR_BYTES];
 } text_plan;
 

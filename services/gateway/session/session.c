@@ -18,6 +18,8 @@ session_action session_fire(session *s, session_event event) {
                 rq_buf_done(&s->commit_key);
                 s->mode = SQL_BEGINS_DEFERRED;
         }
+        if ((event == ON_COMMIT || event == ON_ROLLBACK) && !session_in_transaction(s))
+                session_end_deferral(s);
         if (t.discards && !(event == ON_RESET && s->gw->stopping))
                 call_discard(s->gw, s->database, &s->transaction);
         return t.action;
@@ -106,7 +108,6 @@ bool session_restore_state(session *s, rq_bytes text) {
         return true;
 }
 
-/* A text of several statements may have changed a setting, too. */
 void session_update_state(session *s, const char *text) {
         session_notes state;
         if (text[0] == '\0' || !session_notes_read(rq_bytes_text(text), &state))
@@ -115,6 +116,12 @@ void session_update_state(session *s, const char *text) {
         for (unsigned i = 0; i < SQL_SETTINGS; i++)
                 if ((state.said & state_bits[i]) != 0)
                         remember(s, i, (state.on & state_bits[i]) != 0);
+}
+
+void session_end_deferral(session *s) {
+        session_notes state = read_state(s);
+        if (session_notes_end_deferral(&state))
+                session_notes_write(&state, s->state);
 }
 
 void session_mark_state(session *s, uint64_t database) {

@@ -51,6 +51,8 @@ bool session_has_guard(const session *s);
 bool session_restore_state(session *s, rq_bytes text);
 /* Takes the state that came with a result; an empty one changes nothing. */
 void session_update_state(session *s, const char *state);
+/* Ends PRAGMA defer_foreign_keys, after a transaction that the store has not seen. */
+void session_end_deferral(session *s);
 /* Makes the state a text for the client, which only this database accepts. */
 void session_mark_state(session *s, uint64_t database);
 /* A write has an unknown outcome, and so have last_insert_rowid() and the other counters. */

@@ -142,8 +142,9 @@ static void track_savepoint(session_work *w) {
                 return;
         if (w->move == SQL_SAVEPOINT)
                 check(w, savepoints_add(&s->savepoints, w->savepoint));
-        else if (w->move == SQL_RELEASE || w->move == SQL_ROLLBACK_TO)
-                savepoints_end(&s->savepoints, w->savepoint, w->move == SQL_ROLLBACK_TO);
+        else if ((w->move == SQL_RELEASE || w->move == SQL_ROLLBACK_TO) &&
+                 !savepoints_end(&s->savepoints, w->savepoint, w->move == SQL_ROLLBACK_TO))
+                savepoints_keep_oldest(&s->savepoints); /* it is a script's, and older than any that hides the oldest */
 }
 
 /* Whether the failure of a step has cost the transaction, although its code says to resend the request, or that the
@@ -177,6 +178,11 @@ static void complete_step(session_work *w, const call_result *done, session_even
         respond(w, action, &lost);
 }
 
+static bool has_failed_in_own_transaction(const call_result *done) {
+        return done->status == 200 && done->fields.request_error == ERROR_TRANSACTION_LEFT_OPEN &&
+               done->fields.error != ERROR_TRANSACTION_LEFT_OPEN;
+}
+
 static void complete(session_work *w, const call_result *done) {
         session *s = w->session;
         const session_event outcome = outcome_of(w, done);
@@ -187,10 +193,14 @@ static void complete(session_work *w, const call_result *done) {
                 session_lose_counters(s);
         if (outcome == ON_OK && (w->kind == CALL_BEGIN || w->kind == CALL_RUN))
                 track_savepoint(w);
-        if (is_step)
+        if (is_step) {
                 complete_step(w, done, outcome);
-        else
+        } else if (w->protocol->awaits_rollback && has_failed_in_own_transaction(done)) {
+                s->transaction = session_transaction_id_new();
+                respond(w, session_fire(s, ON_LEFT_OPEN), done);
+        } else {
                 respond(w, DO_REPORT, done);
+        }
 }
 
 static void resume_unless_waiting(session_work *w) {
@@ -217,7 +227,7 @@ bool session_scan(session_work *w, const scanning *s) {
 
 void session_scan_done(session_work *w) { w->waiting = w->is_scanning = false; }
 
-/* Whether a write leaves something that a later statement can use. */
+/* Whether a later statement can use the state that this one leaves. */
 static bool is_remembered(const session_work *w) {
         return !node_view_lacks_sessions(&w->session->gw->node) && is_followed(w);
 }
@@ -227,8 +237,7 @@ static bool needs_state(const session_work *w, const call *c) {
                 return true;
         if (c->describe || (c->kind != CALL_REQUEST && c->kind != CALL_BEGIN))
                 return false;
-        return w->session->state[0] != '\0' ||
-               ((c->kind == CALL_BEGIN || !c->may_be_read || c->in_session) && is_remembered(w));
+        return w->session->state[0] != '\0' || is_remembered(w);
 }
 
 /* Members before version 0.3 know no session state: they get the settings as statements. */
@@ -283,9 +292,9 @@ static void send_call(session_work *w, call *c) {
         } else if (kind == CALL_RESOLVE) { /* members before version 0.3 know a transaction by one key only */
                 c->key = node_view_lacks_sessions(&s->gw->node) ? rq_buf_bytes(&s->commit_key) : (rq_bytes) {0};
         }
-        w->may_be_logged = kind == CALL_COMMIT || kind == CALL_RESOLVE ||
-                           (!call_is_step(kind) && !c->may_be_read && w->client->may_write);
-        if (w->may_be_logged && w->client->conn != NULL) /* a half-closed client still gets the outcome */
+        const bool is_write = kind == CALL_COMMIT || kind == CALL_RESOLVE ||
+                              (!call_is_step(kind) && !c->may_be_read && w->client->may_write);
+        if (is_write && w->client->conn != NULL) /* a half-closed client still gets the outcome */
                 http_conn_keep_on_eof(w->client->conn);
         if ((kind == CALL_BEGIN || kind == CALL_RUN) && w->client->conn != NULL && may_leave_open(w))
                 http_conn_detect_close(w->client->conn);
@@ -317,8 +326,8 @@ static void start_call(session_work *w, call_kind kind, call *c) {
                 check(w, w->text.size > 0 ? statement_put(&w->statements, w->text) : w->protocol->put(w));
         if (kind == CALL_REQUEST && session_has_temporary(rq_bytes_text(w->session->state))) {
                 c->kind = CALL_TEMPORARY;
-        } else if (kind == CALL_REQUEST && !c->may_be_read && !w->no_memory && !w->client->op->as_query &&
-                   is_remembered(w)) {
+        } else if (kind == CALL_REQUEST && !c->describe && !c->reads_only && !w->no_memory &&
+                   !w->client->op->as_query && is_remembered(w)) {
                 if (w->statements.size > SCANNING_LOOP_BYTES_MAX &&
                     session_scan(w, &(scanning) { .input = &w->statements, .state = c, .state_bytes = sizeof *c,
                                                   .scan = scan_for_temporary, .done = on_temporary_known, .arg = w }))
@@ -450,7 +459,6 @@ static void turn_keys_off(session_work *w) {
                          .reads_only = true };
         const bool was_in_call_start = w->in_call_start;
         w->kind = CALL_REQUEST;
-        w->may_be_logged = false;
         w->waiting = w->in_call_start = true;
         call_start(w->client, &c, on_keys_known, w);
         w->in_call_start = was_in_call_start;
@@ -465,14 +473,14 @@ static bool lacks_privilege(const session_work *w, sql_setting setting, sql_sett
 }
 
 /* PRAGMA foreign_keys and the like. Outside of a transaction the session handles them, and this returns true. Inside
- * of one it remembers them, and the store runs them, too. */
+ * of one the store does, and says what they have left. Members before version 0.3 cannot say that. */
 static bool run_setting(session_work *w, sql_setting setting, sql_setting_act act) {
         session *s = w->session;
         const bool was_set = (s->settings & 1u << setting) != 0, on = act == SQL_SETS_ON;
         if (setting == SQL_SETTINGS || (act == SQL_ASKS && !was_set) || lacks_privilege(w, setting, act))
                 return false;
         if (session_in_transaction(s)) {
-                if (act != SQL_ASKS && phase_is_active(s->phase))
+                if (act != SQL_ASKS && phase_is_active(s->phase) && node_view_lacks_sessions(&s->gw->node))
                         session_set(s, setting, on);
                 return false;
         }
@@ -502,75 +510,81 @@ static void run_planned(session_work *w, const text_plan *plan) {
                    needs_pragmas = s->settings != 0 && node_view_lacks_sessions(&s->gw->node) && !plan->is_plain_read;
         const call c = { .may_be_read = plan->may_be_read && !needs_pragmas,
                          .writes = w->move == SQL_STAYS && !plan->may_be_read,
-                         .in_session = plan->may_set_keys, /* the setting must not be lost */
                          .mode = supported_mode(w, plan->mode) };
         dispatch(w, command_of(w, c.mode), c, may_write && !c.may_be_read);
 }
 
-static void take_cut(session_work *w, rq_bytes first, rq_bytes rest) {
-        w->sequel = session_in_transaction(w->session) ? SEQUEL_NONE : SEQUEL_TRANSACTION;
-        w->text = first;
-        w->rest = rest;
-}
-
-/* The thread gets a copy of the text, followed by the session's savepoints, because the client may leave first. */
-typedef struct large_text {
+/* A text, and the result of scanning it. */
+typedef struct text_scan {
         rq_bytes sql;
-        bool may_cut, is_inside;
+        bool may_cut, needs_cut, is_inside;
         rq_bytes first, rest; /* empty: it is not cut */
-        text_plan plan;
-} large_text;
+        text_plan plan;       /* of the first part */
+} text_scan;
 
-static void scan_text(rq_bytes copy, void *state) {
-        large_text *t = state;
-        const rq_bytes sql = rq_bytes_of(copy.data, t->sql.size),
-                       savepoints = rq_bytes_of(copy.data + sql.size, copy.size - sql.size);
-        const bool is_cut = t->may_cut && cut_text(sql, t->is_inside, savepoints, &t->first, &t->rest);
+static void scan_text(text_scan *t, rq_bytes sql, rq_bytes savepoints) {
+        const bool is_cut = t->needs_cut && cut_text(sql, t->is_inside, savepoints, &t->first, &t->rest);
         plan_text(is_cut ? t->first : sql, &t->plan);
 }
 
-static rq_bytes in_original(const large_text *t, const rq_buf *copy, rq_bytes part) {
+static void run_scanned(session_work *w, const text_scan *t) {
+        if (t->rest.size > 0 && !t->may_cut) {
+                session_refuse(w, "this text of several statements could end the transaction that SAVEPOINT has begun: "
+                               "send its SAVEPOINT, RELEASE, COMMIT and ROLLBACK statements separately",
+                               ERROR_SQLITE_ERROR);
+                return;
+        }
+        if (t->rest.size > 0) {
+                w->sequel = t->is_inside ? SEQUEL_NONE : SEQUEL_TRANSACTION;
+                w->text = t->first;
+                w->rest = t->rest;
+        }
+        run_planned(w, &t->plan);
+}
+
+/* The thread gets a copy of the text, followed by the session's savepoints, because the client may leave first. */
+static void scan_copy(rq_bytes copy, void *state) {
+        text_scan *t = state;
+        const size_t size = t->sql.size;
+        scan_text(t, rq_bytes_of(copy.data, size), rq_bytes_of(copy.data + size, copy.size - size));
+}
+
+static rq_bytes in_original(const text_scan *t, const rq_buf *copy, rq_bytes part) {
         return part.size > 0 ? rq_bytes_of(t->sql.data + (part.data - copy->data), part.size) : (rq_bytes) {0};
 }
 
-static void on_text_planned(void *arg, void *state) {
+static void on_copy_scanned(void *arg, void *state) {
         session_work *w = arg;
-        large_text *t = state;
+        text_scan *t = state;
         session_scan_done(w);
-        if (t->rest.size > 0)
-                take_cut(w, in_original(t, &w->statements, t->first), in_original(t, &w->statements, t->rest));
+        t->first = in_original(t, &w->statements, t->first);
+        t->rest = in_original(t, &w->statements, t->rest);
         t->plan.savepoint = in_original(t, &w->statements, t->plan.savepoint);
-        run_planned(w, &t->plan); /* its call reuses the copy's memory */
+        run_scanned(w, t); /* its call reuses the copy's memory */
         rq_buf_done(&w->statements);
         resume_unless_waiting(w);
 }
 
 /* False: out of memory. */
-static bool plan_on_thread(session_work *w, rq_bytes sql, bool may_cut) {
-        const rq_bytes savepoints = rq_buf_bytes(&w->session->savepoints);
-        const bool is_inside = session_in_transaction(w->session);
-        const large_text t = { .sql = sql, .may_cut = may_cut && (is_inside || is_followed(w)),
-                               .is_inside = is_inside };
+static bool scan_on_thread(session_work *w, const text_scan *t, rq_bytes savepoints) {
         w->statements.size = 0;
-        return rq_buf_reserve(&w->statements, sql.size + savepoints.size) >= 0 &&
-               rq_buf_append_bytes(&w->statements, sql) >= 0 && rq_buf_append_bytes(&w->statements, savepoints) >= 0 &&
-               session_scan(w, &(scanning) { .input = &w->statements, .state = &t, .state_bytes = sizeof t,
-                                             .scan = scan_text, .done = on_text_planned, .arg = w });
+        return rq_buf_reserve(&w->statements, t->sql.size + savepoints.size) >= 0 &&
+               rq_buf_append_bytes(&w->statements, t->sql) >= 0 &&
+               rq_buf_append_bytes(&w->statements, savepoints) >= 0 &&
+               session_scan(w, &(scanning) { .input = &w->statements, .state = t, .state_bytes = sizeof *t,
+                                             .scan = scan_copy, .done = on_copy_scanned, .arg = w });
 }
 
+/* The store rejects a COMMIT in a text that cannot be cut, but it doesn't know which RELEASE would commit. */
 static void run(session_work *w, rq_bytes sql, bool may_cut) {
-        if (sql.size > SCANNING_LOOP_BYTES_MAX && plan_on_thread(w, sql, may_cut))
-                return;
+        const rq_bytes savepoints = rq_buf_bytes(&w->session->savepoints);
         const bool is_inside = session_in_transaction(w->session);
-        rq_bytes first, rest;
-        text_plan plan;
-        if (may_cut && cut_text(sql, is_inside, rq_buf_bytes(&w->session->savepoints), &first, &rest) &&
-            (is_inside || is_followed(w))) {
-                take_cut(w, first, rest);
-                sql = first;
-        }
-        plan_text(sql, &plan);
-        run_planned(w, &plan);
+        text_scan t = { .sql = sql, .may_cut = may_cut, .is_inside = is_inside,
+                        .needs_cut = may_cut ? is_inside || is_followed(w) : savepoints.size > 0 };
+        if (sql.size > SCANNING_LOOP_BYTES_MAX && scan_on_thread(w, &t, savepoints))
+                return;
+        scan_text(&t, sql, savepoints);
+        run_scanned(w, &t);
 }
 
 static void begin_statement(session_work *w) {
@@ -620,8 +634,7 @@ void session_work_done(session_work *w) {
                 session_scan_done(w);
                 abandon_scan(w->session);
         } else if (RQ_TAKE(w->waiting, false)) {
-                call_cancel(w->client, !w->session->gw->stopping);
-                if (w->may_be_logged && !call_is_step(w->kind))
+                if (!call_cancel(w->client, !w->session->gw->stopping) && !call_is_step(w->kind))
                         session_lose_counters(w->session);
                 (void) session_fire(w->session, ON_ABANDON);
         }

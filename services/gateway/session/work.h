@@ -38,6 +38,7 @@ typedef struct session_protocol {
         /* Optional: sees the outcome of each call that was made. Errors: RQ_ENOMEM. */
         rq_err (*after_call)(session_work *work, const call_result *result);
         bool typed;              /* call.typed */
+        bool awaits_rollback;    /* a script that fails inside its own transaction leaves that lost, not ended */
         bool is_stateless;       /* the session ends with each request, and leaves its transaction to the store */
 } session_protocol;
 
@@ -71,7 +72,6 @@ struct session_work {
         sql_move move;           /* of the current statement */
         rq_bytes savepoint;      /* that it names */
         rq_bytes text, rest;     /* SQL that replaces put(), and what is left of a text that was cut */
-        bool may_be_logged;      /* the current call may become a log entry */
         bool in_call_start, is_scanning;
 };
 

@@ -10,6 +10,7 @@
 
 #include "base/cleanup.h"
 #include "base/json_text.h"
+#include "base/sql_pragma.h"
 #include "base/sql_scan.h"
 #include "base/utf8.h"
 #include "client/core/statements.h"
@@ -122,22 +123,34 @@ static bool matches(rq_bytes text, const char *pattern) {
         return fnmatch(pattern, copy, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
 }
 
+/* The pragma's value as a string literal, or "". */
+static const char *quote_value(builder *b, const sql_pragma *pragma, rq_buf *literal) {
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        const rq_bytes value = pragma->value;
+        for (size_t i = 0; i < value.size && b->error >= 0; i += value.data[i] == pragma->value_quote ? 2 : 1)
+                b->error = rq_buf_append(&text, value.data + i, 1);
+        return text.size > 0 ? quote(b, rq_buf_bytes(&text), literal) : "";
+}
+
 static const char *add_pragma(builder *b, rq_bytes sql) {
-        RQ_CLEANUP(rq_buf_done) rq_buf name = {0}, value = {0}, literal = {0};
-        if (!statement_read_pragma(sql, &name, &value))
+        RQ_CLEANUP(rq_buf_done) rq_buf literal = {0};
+        sql_pragma pragma;
+        if (!sql_pragma_read(sql, &pragma))
                 return "invalid PRAGMA. Write PRAGMA name = value, and end it with a semicolon";
-        if (sql_word_is(rq_buf_bytes(&name), "foreign_key_check")) {
+        if (sql_word_is(pragma.name, "foreign_key_check")) {
                 add_sql(b, STEP_NO_VIOLATIONS, FAIL_WITH("\"table\"") "FROM pragma_foreign_key_check(%s)",
-                        value.size > 0 ? quote(b, rq_buf_bytes(&value), &literal) : "");
-        } else if (matches(rq_buf_bytes(&name), "?(defer_)foreign_keys") && value.size > 0) {
-                const bool on = matches(rq_buf_bytes(&value), "@(on|true|yes|1)");
-                if (!on && !matches(rq_buf_bytes(&value), "@(off|false|no|0)"))
+                        quote_value(b, &pragma, &literal));
+        } else if (matches(pragma.name, "?(defer_)foreign_keys") && pragma.has_value) {
+                const sql_boolean value = sql_pragma_boolean(pragma.value);
+                if (value == SQL_BOOLEAN_UNKNOWN)
                         return "this PRAGMA takes ON or OFF";
-                *(sql_word_is(rq_buf_bytes(&name), "foreign_keys") ? &b->enforces : &b->defers) = on;
-                add(b, STEP_OF_FILE, sql);
-        } else if (sql_word_is(rq_buf_bytes(&name), "query_only")) {
+                const bool is_keys = sql_word_is(pragma.name, "foreign_keys"), on = value == SQL_BOOLEAN_ON;
+                *(is_keys ? &b->enforces : &b->defers) = on;
+                /* Nodes before version 0.7 read some numbers differently. */
+                add_sql(b, STEP_OF_FILE, "PRAGMA %sforeign_keys = %s", is_keys ? "" : "defer_", on ? "ON" : "OFF");
+        } else if (sql_word_is(pragma.name, "query_only")) {
                 return "a migration cannot contain PRAGMA query_only. Remove it";
-        } else if (!matches(rq_buf_bytes(&name), "@(journal_mode|locking_mode|encoding)")) {
+        } else if (!statement_tunes(sql)) {
                 add(b, STEP_OF_FILE, sql);
         }
         return NULL;

@@ -5,8 +5,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/sql_pragma.h"
 #include "core/sql_start.h"
 #include "core/sql_text.h"
+#include "feature_levels.h"
 
 typedef enum pragma_rule {
         RULE_READS,  /* in any form */
@@ -30,9 +32,10 @@ static const struct {
         const char *word;
         const char *instead;
         bool shows_data;    /* its result depends on rows */
+        commit_check check;
 } pragmas[] = {
         { "analysis_limit", .rule = RULE_TUNES, .answer = "analysis_limit" },
-        { "application_id", .first = FIRST_STORES, .rule = RULE_STORES },
+        { "application_id", .first = FIRST_STORES, .rule = RULE_STORES, .check = COMMIT_CHECKS_ROWS },
         { "auto_vacuum", .first = FIRST_READS, .rule = RULE_TUNES },
         { "automatic_index", .rule = RULE_TUNES },
         { "busy_timeout", .rule = RULE_TUNES, .answer = "timeout" },
@@ -50,8 +53,9 @@ static const struct {
         { "defer_foreign_keys", .rule = RULE_SETS, .setting = SETTING_DEFER_FOREIGN_KEYS },
         { "empty_result_callbacks", .rule = RULE_OFF, .instead = "an answer without rows has its columns, too" },
         { "encoding", .first = FIRST_READS, .rule = RULE_WORD, .word = "UTF-8", .instead = "all text here is UTF-8" },
-        { "foreign_key_check", .first = FIRST_READS_NAMED, .rule = RULE_READS, .shows_data = true },
-        { "foreign_key_list", .first = FIRST_READS_NAMED, .rule = RULE_READS },
+        { "foreign_key_check", .first = FIRST_READS_NAMED, .rule = RULE_READS, .shows_data = true,
+          .check = COMMIT_CHECKS_ROW_SET },
+        { "foreign_key_list", .first = FIRST_READS_NAMED, .rule = RULE_READS, .check = COMMIT_CHECKS_ROWS },
         { "foreign_keys", .first = FIRST_FOREIGN_KEYS, .rule = RULE_SETS, .setting = SETTING_FOREIGN_KEYS },
         { "freelist_count", .first = FIRST_READS, .rule = RULE_READS, .shows_data = true },
         { "full_column_names", .rule = RULE_OFF,
@@ -61,9 +65,9 @@ static const struct {
         { "hard_heap_limit", .rule = RULE_TUNES, .answer = "hard_heap_limit" },
         { "ignore_check_constraints", .rule = RULE_SETS, .setting = SETTING_IGNORE_CHECK_CONSTRAINTS },
         { "incremental_vacuum", .rule = RULE_DOES },
-        { "index_info", .first = FIRST_READS_NAMED, .rule = RULE_READS },
-        { "index_list", .first = FIRST_READS_NAMED, .rule = RULE_READS },
-        { "index_xinfo", .first = FIRST_READS_NAMED, .rule = RULE_READS },
+        { "index_info", .first = FIRST_READS_NAMED, .rule = RULE_READS, .check = COMMIT_CHECKS_ROWS },
+        { "index_list", .first = FIRST_READS_NAMED, .rule = RULE_READS, .check = COMMIT_CHECKS_ROWS },
+        { "index_xinfo", .first = FIRST_READS_NAMED, .rule = RULE_READS, .check = COMMIT_CHECKS_ROWS },
         { "integrity_check", .first = FIRST_READS_NAMED, .rule = RULE_READS, .shows_data = true },
         { "journal_mode", .first = FIRST_READS, .rule = RULE_WORD, .answer = "journal_mode", .word = "wal",
           .instead = "leave it out" },
@@ -83,7 +87,7 @@ static const struct {
         { "read_uncommitted", .rule = RULE_TUNES },
         { "recursive_triggers", .rule = RULE_SETS, .setting = SETTING_RECURSIVE_TRIGGERS },
         { "reverse_unordered_selects", .rule = RULE_OFF, .instead = "use ORDER BY" },
-        { "schema_version", .first = FIRST_READS, .rule = RULE_READS, .instead = "" },
+        { "schema_version", .first = FIRST_READS, .rule = RULE_READS, .instead = "", .check = COMMIT_CHECKS_SCHEMA },
         { "secure_delete", .rule = RULE_OFF, .answer = "secure_delete",
           .instead = "`rqctl history forget` rids all nodes of what was deleted, and VACUUM the database file alone" },
         { "short_column_names", .rule = RULE_ON,
@@ -92,14 +96,14 @@ static const struct {
         { "soft_heap_limit", .rule = RULE_TUNES, .answer = "soft_heap_limit" },
         { "stats", .rule = RULE_READS, .shows_data = true },
         { "synchronous", .first = FIRST_READS, .rule = RULE_TUNES },
-        { "table_info", .first = FIRST_READS_NAMED, .rule = RULE_READS },
-        { "table_list", .first = FIRST_READS_NAMED, .rule = RULE_READS },
-        { "table_xinfo", .first = FIRST_READS_NAMED, .rule = RULE_READS },
+        { "table_info", .first = FIRST_READS_NAMED, .rule = RULE_READS, .check = COMMIT_CHECKS_ROWS },
+        { "table_list", .first = FIRST_READS_NAMED, .rule = RULE_READS, .check = COMMIT_CHECKS_SCHEMA },
+        { "table_xinfo", .first = FIRST_READS_NAMED, .rule = RULE_READS, .check = COMMIT_CHECKS_ROWS },
         { "temp_store", .rule = RULE_TUNES },
         { "temp_store_directory", .rule = RULE_TUNES },
         { "threads", .rule = RULE_TUNES, .answer = "threads" },
         { "trusted_schema", .rule = RULE_TUNES },
-        { "user_version", .first = FIRST_STORES, .rule = RULE_STORES },
+        { "user_version", .first = FIRST_STORES, .rule = RULE_STORES, .check = COMMIT_CHECKS_ROWS },
         { "wal_autocheckpoint", .rule = RULE_TUNES, .answer = "wal_autocheckpoint" },
         { "wal_checkpoint", .rule = RULE_DOES, .answer = "SELECT 0 AS busy, 0 AS log, 0 AS checkpointed" },
         { "writable_schema", .rule = RULE_OFF, .instead = "use ALTER TABLE; for a dump with virtual tables, /db/load" },
@@ -126,6 +130,11 @@ pragma_of_first pragma_first(const char *name) {
         return place < PRAGMA_COUNT ? pragmas[place].first : FIRST_REFUSED;
 }
 
+commit_check pragma_commit_check(const char *name) {
+        const size_t place = find(name);
+        return place < PRAGMA_COUNT ? pragmas[place].check : COMMIT_CHECKS_NOTHING;
+}
+
 const char *pragma_of_setting(request_setting setting) {
         for (size_t i = 0; i < PRAGMA_COUNT; i++)
                 if (pragmas[i].rule == RULE_SETS && pragmas[i].setting == setting)
@@ -133,8 +142,10 @@ const char *pragma_of_setting(request_setting setting) {
         return "";
 }
 
-/* As SQLite takes it: what it doesn't understand is off. */
-static bool is_on(const char *value) {
+/* Before version 0.7, -1 and 256 were on, and 0x1 was off. */
+static bool is_on(const char *value, uint32_t level) {
+        if (level >= SQL_RULES_0_7)
+                return sql_pragma_boolean(rq_bytes_text(value)) == SQL_BOOLEAN_ON;
         return strcasecmp(value, "on") == 0 || strcasecmp(value, "yes") == 0 || strcasecmp(value, "true") == 0 ||
                atoi(value) != 0;
 }
@@ -166,13 +177,13 @@ static pragma_verdict deny(size_t i, const char *value) {
         return v;
 }
 
-/* In a read nothing is to be set, but what is so anyway. */
-static pragma_verdict set(size_t i, const char *value, bool reads, bool foreign_keys) {
-        pragma_verdict v = { .act = PRAGMA_SET, .setting = pragmas[i].setting, .on = is_on(value) };
-        const bool usual = pragmas[i].setting == SETTING_FOREIGN_KEYS && foreign_keys;
-        if (!reads)
+/* A read can defer foreign keys, and choose the database's own enforcement. Its session remembers both. */
+static pragma_verdict set(size_t i, const char *value, bool on, bool reads, bool foreign_keys) {
+        pragma_verdict v = { .act = PRAGMA_SET, .setting = pragmas[i].setting, .on = on };
+        if (!reads || v.setting == SETTING_DEFER_FOREIGN_KEYS ||
+            (v.setting == SETTING_FOREIGN_KEYS && on == foreign_keys))
                 return v;
-        if (v.on == usual || v.setting == SETTING_DEFER_FOREIGN_KEYS)
+        if (v.setting != SETTING_FOREIGN_KEYS && !on)
                 return (pragma_verdict) { .act = PRAGMA_PASS };
         v.act = PRAGMA_DENY;
         (void) snprintf(v.text, sizeof v.text,
@@ -182,7 +193,7 @@ static pragma_verdict set(size_t i, const char *value, bool reads, bool foreign_
         return v;
 }
 
-pragma_verdict pragma_judge(const char *name, const char *value, bool reads, bool foreign_keys) {
+pragma_verdict pragma_judge(const char *name, const char *value, bool reads, bool foreign_keys, uint32_t level) {
         const size_t i = find(name);
         if (i == PRAGMA_COUNT)
                 return (pragma_verdict) { .act = PRAGMA_PASS };
@@ -204,11 +215,11 @@ pragma_verdict pragma_judge(const char *name, const char *value, bool reads, boo
                 return (pragma_verdict) { .act = reads ? PRAGMA_DENY : PRAGMA_RUN, .is_write = true,
                                          .text = "attempt to change database via query operation" };
         case RULE_SETS:
-                return set(i, value, reads, foreign_keys);
+                return set(i, value, is_on(value, level), reads, foreign_keys);
         case RULE_OFF:
-                return is_on(value) ? deny(i, value) : pass_number(i, "0");
+                return is_on(value, level) ? deny(i, value) : pass_number(i, "0");
         case RULE_ON:
-                return is_on(value) ? (pragma_verdict) { .act = PRAGMA_PASS } : deny(i, value);
+                return is_on(value, level) ? (pragma_verdict) { .act = PRAGMA_PASS } : deny(i, value);
         case RULE_WORD:
                 return is_word(value, pragmas[i].word) ? pass_word(i) : deny(i, value);
         case RULE_TUNES:
@@ -231,8 +242,8 @@ static bool is_nonzero_hex(rq_bytes value) {
         return at < value.size;
 }
 
-/* at: behind PRAGMA. */
-static bool refuses(rq_bytes sql, size_t at, bool reads_hex) {
+/* Below SQL_RULES_0_7. at: after PRAGMA. */
+static bool was_disallowed(rq_bytes sql, size_t at, uint32_t level) {
         sql_token name = sql_text_next_token(sql, &at);
         sql_token next = sql_text_next_token(sql, &at);
         if (is_sign(next, '.')) {
@@ -249,7 +260,13 @@ static bool refuses(rq_bytes sql, size_t at, bool reads_hex) {
                 return strcasecmp(value, "wal") != 0;
         if (is_sign(next, '+'))
                 next = sql_text_next_token(sql, &at);
-        return sql_token_is(name, "query_only") && (is_on(value) || (reads_hex && is_nonzero_hex(next.text)));
+        return sql_token_is(name, "query_only") &&
+               (is_on(value, level) || (level >= SQL_RULES_0_6 && is_nonzero_hex(next.text)));
+}
+
+static bool is_disallowed(rq_bytes sql) {
+        sql_pragma pragma;
+        return sql_pragma_read(sql, &pragma) && sql_pragma_is_disallowed(&pragma);
 }
 
 /* Behind the semicolon that ends the statement; no trigger's. */
@@ -269,7 +286,7 @@ static bool mentions_pragma(rq_bytes sql) {
         return false;
 }
 
-bool pragmas_refuse_request(rq_bytes sql, bool reads_hex) {
+bool pragmas_refuse_request(rq_bytes sql, uint32_t level) {
         if (!mentions_pragma(sql))
                 return false; /* nearly every text ends here */
         for (rq_bytes rest = sql_start(sql); rest.size > 0 && rest.data[0] != '\0'; rest = sql_start(rest)) {
@@ -277,7 +294,10 @@ bool pragmas_refuse_request(rq_bytes sql, bool reads_hex) {
                 sql_token word = sql_text_next_token(rest, &at);
                 while (sql_token_is(word, "explain") || sql_token_is(word, "query") || sql_token_is(word, "plan"))
                         word = sql_text_next_token(rest, &at);
-                if (sql_token_is(word, "pragma") && refuses(rest, at, reads_hex))
+                if (sql_token_is(word, "pragma") &&
+                    (level < SQL_RULES_0_7
+                             ? was_disallowed(rest, at, level)
+                             : is_disallowed(rq_bytes_of(word.text.data, word.text.size + rest.size - at))))
                         return true;
                 rest = behind(rest);
         }

@@ -5,6 +5,7 @@
 #define RQ_STORE_PRAGMAS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/bytes.h"
 
@@ -15,6 +16,9 @@ typedef enum request_setting {
         SETTING_RECURSIVE_TRIGGERS,
         SETTING_COUNT,
 } request_setting;
+
+/* What a request or its session has chosen with PRAGMA foreign_keys. */
+typedef enum keys_choice { KEYS_OF_DATABASE, KEYS_OFF, KEYS_ON } keys_choice;
 
 const char *pragma_of_setting(request_setting setting);
 
@@ -27,7 +31,7 @@ static inline bool pragma_relaxes_constraints(request_setting setting, bool on) 
 typedef enum pragma_act {
         PRAGMA_RUN,  /* SQLite carries it out */
         PRAGMA_PASS, /* there is nothing to do */
-        PRAGMA_SET,  /* it holds for the rest of the request */
+        PRAGMA_SET,  /* it holds for the rest of the request. In a read, it must change no result */
         PRAGMA_DENY,
 } pragma_act;
 
@@ -44,8 +48,19 @@ typedef struct pragma_verdict {
 } pragma_verdict;
 
 /* value NULL: none is given. reads: the connection serves reads alone. foreign_keys: as the node
- * enforces them. */
-pragma_verdict pragma_judge(const char *name, const char *value, bool reads, bool foreign_keys);
+ * enforces them. level: the feature level whose rules apply. */
+pragma_verdict pragma_judge(const char *name, const char *value, bool reads, bool foreign_keys, uint32_t level);
+
+/* How the commit of a transaction checks that a statement's rows are still the same (execute/answer_digest.h). */
+typedef enum commit_check {
+        COMMIT_CHECKS_NOTHING, /* they may differ between nodes, or depend only on the connection */
+        COMMIT_CHECKS_ROWS,
+        COMMIT_CHECKS_ROW_SET, /* their order may differ between nodes */
+        COMMIT_CHECKS_SCHEMA,  /* the rows may differ between nodes, so it checks what they are derived from */
+        COMMIT_CHECKS_WITHOUT_PAGES, /* they show page numbers, so it checks those of a run that reads NULL instead */
+} commit_check;
+
+commit_check pragma_commit_check(const char *name);
 
 /* What a write might do with it in version 0.1, whose entries come to the same for ever. In a write, a table named
  * pragma_... may be read if its pragma has an argument or is stored. */
@@ -62,8 +77,8 @@ bool pragma_is_known(const char *name);
 bool pragma_shows_no_data(const char *name);
 
 /* Whether one of the text's statements would change how the database file is written. Then the
- * whole request is refused, as clients of rqlite expect. reads_hex: 0x1 means on, as in SQLite. */
-bool pragmas_refuse_request(rq_bytes sql, bool reads_hex);
+ * whole request is refused, as clients of rqlite expect. */
+bool pragmas_refuse_request(rq_bytes sql, uint32_t level);
 
 /* Whether the text has nothing but pragmas. */
 bool pragmas_only(rq_bytes sql);

@@ -22,6 +22,7 @@ typedef struct savepoint {
         uint32_t name_at, hash;
         uint32_t older;  /* the position of the next one in its bucket */
         uint32_t number; /* of SQLite's savepoint */
+        keys_choice keys;
 } savepoint;
 
 /* Clients don't know the stack's address, so they can't choose names that collide. */
@@ -71,11 +72,12 @@ static rq_err grow(transaction_stack *s) {
         return RQ_OK;
 }
 
-static rq_err push(transaction_stack *s, const char *name, uint32_t number) {
+static rq_err push(transaction_stack *s, const char *name, uint32_t number, keys_choice keys) {
         const uint32_t name_at = (uint32_t) s->names.size;
         if ((s->depth == s->capacity && grow(s) < 0) || rq_buf_append(&s->names, name, strlen(name) + 1) < 0)
                 return RQ_ENOMEM;
-        *at(s, ++s->depth) = (savepoint) { .name_at = name_at, .hash = hash_of(s, name), .number = number };
+        *at(s, ++s->depth) = (savepoint) { .name_at = name_at, .hash = hash_of(s, name), .number = number,
+                                           .keys = keys };
         chain(s, s->depth);
         s->sqlite_depth = number;
         return RQ_OK;
@@ -132,7 +134,7 @@ static transaction_move go_back(const transaction_stack *s, control_kind kind, c
         }
         if (kind == CONTROL_ROLLBACK_TO)
                 return (transaction_move) { .kind = kind, .undoes = true, .savepoint = number_at(s, position),
-                                            .depth = position };
+                                            .depth = position, .keys = at(s, position)->keys };
         const uint32_t kept = number_at(s, position - 1);
         return (transaction_move) { .kind = kind, .closes = position == 1 && s->open && !s->begun,
                                     .savepoint = kept < s->sqlite_depth ? kept + 1 : 0, .depth = position - 1 };
@@ -180,7 +182,7 @@ rq_err transaction_stack_moved(transaction_stack *s, const transaction_move *mov
                 return RQ_OK;
         s->is_unwritten = move->kind != CONTROL_RELEASE || (s->is_unwritten && move->savepoint == 0);
         if (move->kind == CONTROL_SAVEPOINT)
-                return push(s, name, move->savepoint ?: s->sqlite_depth);
+                return push(s, name, move->savepoint ?: s->sqlite_depth, move->keys);
         pop_to(s, move->depth);
         return RQ_OK;
 }

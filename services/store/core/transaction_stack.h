@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "core/pragmas.h"
 
 enum {
         SAVEPOINTS_OF_0_5  = 64,  /* that may be open at a time, unless is_unlimited */
@@ -55,6 +56,7 @@ typedef struct transaction_move {
         bool undoes;       /* what was done since then is undone */
         uint32_t savepoint; /* the number of SQLite's savepoint to create, release or roll back to; 0: none */
         uint32_t depth;     /* of the stack afterwards */
+        keys_choice keys;   /* the caller sets it for SAVEPOINT, and ROLLBACK TO returns it */
 } transaction_move;
 
 /* A request begins. */

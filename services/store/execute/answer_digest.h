@@ -7,11 +7,14 @@
 #ifndef RQ_STORE_ANSWER_DIGEST_H
 #define RQ_STORE_ANSWER_DIGEST_H
 
-#include <sqlite3.h>
-#include <stdint.h>
+#include "execute/request_run.h"
+#include "sqlite/parameters.h"
 
-/* Adds the row that stmt stands on. */
-uint64_t answer_digest_row(uint64_t digest, sqlite3_stmt *stmt);
+/* These two add to r->answers what st->check asks for, if r->digests. The first is called for each row that the client
+ * gets, while the statement stands on it. The second is called before its values are bound. False: see r->error. */
+void answer_digest_row(request_run *r, const statement *st);
+bool answer_digest_sources(request_run *r, const statement *st, const parameter_cursor *cursor);
+
 uint64_t answer_digest_outcome(uint64_t digest, int code, int64_t changes, int64_t last_id);
 
 #endif

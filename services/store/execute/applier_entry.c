@@ -79,7 +79,7 @@ static const char *run_steps(request_run *r, const record_header *header) {
                                              step->clock_us);
         }
         if (same) /* else its client goes on with what it was told before */
-                request_run_note_session(r);
+                request_run_note_session(r, true);
         const char *problem = request_run_end(r, same);
         if (problem != NULL) /* a foreign key is violated */
                 (void) request_run_end(r, false);

@@ -137,6 +137,7 @@ void entry_follow_level(entry_context *c, uint32_t level) {
         c->functions.hides_seed = level >= SQL_RULES_0_5;
         c->open.is_unlimited = level >= SQL_RULES_0_6;
         rq_sqlite_keep_bugs(c->db, level < SQL_RULES_0_7);
+        c->settings.has_old_rules = level < SQL_RULES_0_7;
         statements_follow_level(c->statements, level);
 }
 

@@ -1,6 +1,7 @@
 #include "execute/local_statements.h"
 
 #include "base/clock.h"
+#include "execute/answer_digest.h"
 #include "execute/sql_outcome.h"
 #include "execute/unit.h"
 
@@ -77,6 +78,8 @@ static void answer_rows(request_run *r, const statement *st) {
 
 run_next local_read(request_run *r, const statement *st, parameter_cursor *cursor, bool last) {
         char unbound[PARAMETER_PROBLEM_BYTES] = "";
+        if (last && !answer_digest_sources(r, st, cursor))
+                return RUN_FAILED;
         r->error = parameters_bind(st->stmt, cursor, r->c->level, unbound);
         if (r->error < 0)
                 return RUN_FAILED;

@@ -41,16 +41,15 @@ typedef struct step_result {
 static bool on_row(void *arg, json_writer *w) {
         request_run *r = arg;
         r->rows++;
-        if (r->digests && r->shown != NULL)
-                r->answers = answer_digest_row(r->answers, r->shown);
+        answer_digest_row(r, r->shown);
         return r->flush(r, w);
 }
 
-static int step_to_end(request_run *r, sqlite3_stmt *stmt, bool digests) {
+static int step_to_end(request_run *r, const statement *st, bool shows) {
         int rc;
-        for (; (rc = sqlite3_step(stmt)) == SQLITE_ROW; r->rows++)
-                if (digests)
-                        r->answers = answer_digest_row(r->answers, stmt);
+        for (; (rc = sqlite3_step(st->stmt)) == SQLITE_ROW; r->rows++)
+                if (shows)
+                        answer_digest_row(r, st);
         return rc;
 }
 
@@ -113,11 +112,11 @@ static void step(request_run *r, statement *st, bool show_rows, step_result *ret
         const bool shows = show_rows && answers_rows(r, st);
         r->rows = 0;
         if (r->json != NULL && shows) {
-                r->shown = st->local ? NULL : st->stmt;
+                r->shown = st;
                 bool qualify = r->entry->render != NULL && r->entry->render->qualify_columns;
                 rc = stmt_rows_run(st->stmt, r->json, qualify, on_row, r, &ret->rows_begun);
         } else {
-                rc = step_to_end(r, st->stmt, r->digests && shows && !st->local);
+                rc = step_to_end(r, st, shows);
         }
         writer_functions_end_statement(&c->functions);
         ret->elapsed_ns = rq_clock_mono_ns() - started;
@@ -153,6 +152,14 @@ static void step(request_run *r, statement *st, bool show_rows, step_result *ret
         }
 }
 
+/* Outside of a transaction, defer_foreign_keys lasts until a statement uses the database, as in SQLite. Our units begin
+ * and end elsewhere than SQLite's transactions would. */
+static void follow_deferral(request_run *r, bool was_deferred, bool has_used_database) {
+        request_settings *s = &r->c->settings;
+        if (was_deferred && !s->has_old_rules && !request_run_in_transaction(r) && r->error >= 0)
+                r->error = request_settings_set(s, SETTING_DEFER_FOREIGN_KEYS, !has_used_database, false);
+}
+
 /* --- transactions of the request's own: BEGIN, SAVEPOINT... ------------------------ */
 
 const char *perform_end_open(request_run *r, bool keep, int *ret_code) {
@@ -174,6 +181,8 @@ static const char *carry_out(request_run *r, const transaction_move *move, int *
                 return perform_end_open(r, !move->undoes, ret_code);
         if (move->opens && !unit_begin(r))
                 return unit_end_failed;
+        if (move->kind == CONTROL_ROLLBACK_TO)
+                unit_revert_keys(r, move->keys);
         if (move->savepoint == 0)
                 return NULL;
         if (move->kind == CONTROL_SAVEPOINT)
@@ -191,6 +200,8 @@ static run_next run_control(request_run *r, statement *st, bool last) {
         char said[MOVE_PROBLEM_BYTES];
         int code = SQLITE_ERROR;
         transaction_move move = transaction_stack_move(&c->open, st->control, st->savepoint, said);
+        if (move.kind == CONTROL_SAVEPOINT)
+                move.keys = request_settings_keys(&c->settings);
         const char *problem = said[0] != '\0' ? said : carry_out(r, &move, &code);
 
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);
@@ -200,6 +211,7 @@ static run_next run_control(request_run *r, statement *st, bool last) {
         if (problem == NULL && st->control == CONTROL_BEGIN && c->level >= SQL_RULES_0_6)
                 c->open.reads_only = sql_text_has_word(rq_bytes_text(sqlite3_sql(st->stmt)), "readonly");
         statements_release(c->statements, st);
+        follow_deferral(r, request_settings_defer_keys(&c->settings), true);
         if (r->error < 0 || r->again_alone)
                 return run_next_of(r, true);
         request_run_count(r, code, 0, 0);
@@ -218,6 +230,8 @@ static run_next run_control(request_run *r, statement *st, bool last) {
 static void lose_open(request_run *r) {
         transaction_stack_ended(&r->c->open);
         r->ended = false;
+        if (!r->c->settings.has_old_rules)
+                unit_end_settings(r, false);
         if (r->c->analyzed)
                 entry_reload_schema(r->c);
 }
@@ -241,14 +255,13 @@ static run_next refuse(request_run *r, const char *problem) {
         return RUN_TEXT_ENDS;
 }
 
-/* Checks a setting. problem: why it is refused, or "". A setting that no later statement of its
+/* Checks a setting. problem: gets the reason if it is refused. A setting that no later statement of its
  * request can heed would be lost in silence. A client that sends each statement by itself believes
  * that it holds for the next one. */
 static void judge_setting(const request_run *r, const statement *st, rq_bytes rest,
                           char problem[static RUN_PROBLEM_BYTES]) {
         const request_settings *s = &r->c->settings;
         const char *name = pragma_of_setting(st->setting), *value = st->setting_on ? "ON" : "OFF";
-        problem[0] = '\0';
         if (!request_settings_changes(s, st->setting, st->setting_on) || st->setting == SETTING_DEFER_FOREIGN_KEYS)
                 return;
         if (st->setting == SETTING_FOREIGN_KEYS && unit_misses_keys(r->c))
@@ -269,17 +282,19 @@ static void judge_setting(const request_run *r, const statement *st, rq_bytes re
 /* A PRAGMA that makes a setting. rest: what follows it in the text. */
 static run_next run_setting(request_run *r, statement *st, rq_bytes rest) {
         entry_context *c = r->c;
-        char problem[RUN_PROBLEM_BYTES];
+        char problem[RUN_PROBLEM_BYTES] = "";
         const request_setting setting = st->setting;
-        const bool on = st->setting_on;
-        judge_setting(r, st, rest, problem);
+        const bool on = st->setting_on, in_transaction = request_run_in_transaction(r),
+                   is_ignored = request_settings_ignore(&c->settings, setting, in_transaction);
+        if (!is_ignored)
+                judge_setting(r, st, rest, problem);
         statements_release(c->statements, st);
-        if (setting == SETTING_FOREIGN_KEYS && (problem[0] == '\0' || r->entry->n_groups > 0)) {
+        if (setting == SETTING_FOREIGN_KEYS && !is_ignored && (problem[0] == '\0' || r->entry->n_groups > 0)) {
                 cascade_guard_note_pragma(r, on);
                 r->is_pragma_dropped = problem[0] != '\0';
         }
         if (problem[0] == '\0') {
-                r->error = request_settings_set(&c->settings, setting, on);
+                r->error = request_settings_set(&c->settings, setting, on, in_transaction);
                 statements_forget(c->statements); /* they were prepared without this setting */
         }
         if (r->error < 0)
@@ -455,6 +470,8 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
         step_result result = { .code = SQLITE_DONE };
 
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);
+        if (last && !answer_digest_sources(r, st, cursor))
+                return RUN_FAILED;
         const rq_err e = cursor != NULL ? parameters_bind(st->stmt, cursor, c->level, unbound)
                          : insert_values_bind(st->stmt, &c->row) == SQLITE_OK ? RQ_OK
                                                                               : RQ_ENOMEM;
@@ -462,7 +479,8 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
                 r->error = e;
                 return RUN_FAILED;
         }
-        const bool runs = unbound[0] == '\0';
+        const bool runs = unbound[0] == '\0', was_deferred = request_settings_defer_keys(&c->settings),
+                   uses_database = runs && was_deferred && rq_sqlite_uses_database(st->stmt);
         if (runs) {
                 if (own_unit && !unit_begin(r))
                         return run_next_of(r, true);
@@ -495,6 +513,7 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
         }
         if (r->ended && in_open)
                 lose_open(r);
+        follow_deferral(r, was_deferred, uses_database);
         request_run_count(r, result.code, failed ? 0 : result.changes, failed || !result.inserted ? 0 : result.last_id);
         if (!failed)
                 answer_done(r, &result, last);
@@ -532,6 +551,7 @@ run_next perform_vacuum(request_run *r, bool last) {
                 atomic_store_explicit(&r->c->may_take_long, false, memory_order_relaxed);
                 r->error = e < 0 && e != RQ_ECORRUPT ? files_io_may_pass(e) : e;
                 atomic_store(&r->c->schema_index, r->index);
+                follow_deferral(r, request_settings_defer_keys(&r->c->settings), true);
                 if (r->error < 0)
                         return RUN_FAILED;
         }

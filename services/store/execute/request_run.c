@@ -387,29 +387,24 @@ void request_run_enter_session(request_run *r) {
         if (r->notes == NULL)
                 return;
         writer_functions_go_on_from(&r->c->functions, r->notes);
-        for (request_setting s = SETTING_NONE + 1; s < SETTING_COUNT && r->error >= 0; s++)
-                if ((r->notes->said & 1u << s) != 0)
-                        r->error = request_settings_set(&r->c->settings, s, (r->notes->on & 1u << s) != 0);
+        if (r->error >= 0)
+                r->error = request_settings_enter(&r->c->settings, r->notes);
         if (!request_settings_are_plain(&r->c->settings))
                 statements_forget(r->c->statements); /* they were prepared without these settings */
 }
 
-void request_run_note_session(request_run *r) {
-        const uint32_t of_transaction = 1u << SETTING_DEFER_FOREIGN_KEYS;
+void request_run_note_session(request_run *r, bool is_kept) {
         if (r->notes == NULL)
                 return;
+        const settings_view after = is_kept ? SETTINGS_AFTER_COMMIT : SETTINGS_AFTER_ROLLBACK;
         writer_functions_note(&r->c->functions, r->notes);
-        r->notes->said = r->c->settings.said & ~of_transaction;
-        r->notes->on = 0;
-        for (request_setting s = SETTING_NONE + 1; s < SETTING_COUNT; s++)
-                if ((r->notes->said & 1u << s) != 0 && !request_settings_changes(&r->c->settings, s, true))
-                        r->notes->on |= 1u << s;
+        request_settings_note(&r->c->settings, request_run_in_transaction(r) ? after : SETTINGS_NOW, r->notes);
 }
 
 const char *request_run_all(request_run *r) {
         request_run_enter_session(r);
         const char *problem = run_one(r);
-        request_run_note_session(r);
+        request_run_note_session(r, true);
         end_request(r);
         return problem;
 }

@@ -68,8 +68,7 @@ typedef struct request_run {
         bool inserted;       /* a statement has reported a new rowid; the caller resets it */
         bool digests;        /* what the client is told is digested, into */
         uint64_t answers;    /* this digest (execute/answer_digest.h) */
-        /* The statement whose rows are answered and digested; NULL: they may differ between nodes. */
-        sqlite3_stmt *shown;
+        const statement *shown; /* whose rows are being answered */
         uint64_t rows;       /* that the current statement has produced */
         int spill_fd;
         size_t spilled;
@@ -91,6 +90,11 @@ static inline run_next run_next_of(const request_run *r, bool failed) {
         return r->error < 0 ? RUN_FAILED : r->again_alone ? RUN_AGAIN_ALONE : failed ? RUN_TEXT_ENDS : RUN_GOES_ON;
 }
 
+/* Whether the client's statements are inside a transaction. With only_temporary, the open one is the view's own. */
+static inline bool request_run_in_transaction(const request_run *r) {
+        return r->transaction || (r->c->open.open && !r->only_temporary);
+}
+
 /* Runs the group at hand. Returns a problem of the group as a whole, or NULL. */
 const char *request_run_all(request_run *r);
 
@@ -108,9 +112,10 @@ static inline bool request_run_has_fit(const request_run *r) {
 }
 
 /* Makes the connection what the session remembers, behind writer_functions_begin_entry(); and notes what it has become.
- * request_run_all() does both. */
+ * request_run_all() does both. Inside a transaction, the notes have the settings that will hold after it, which depend
+ * on whether it is kept. */
 void request_run_enter_session(request_run *r);
-void request_run_note_session(request_run *r);
+void request_run_note_session(request_run *r, bool is_kept);
 
 /* A transaction of several requests: one begin, a step for each request, one end. The connection is
  * in that transaction from begin to end. False: see run_next_of(); no other call may follow. */

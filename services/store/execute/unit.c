@@ -32,12 +32,29 @@ void unit_roll_back(request_run *r) { (void) control(r, r->c->rollback); }
 
 /* In a batch this may fail by what earlier entries have left to full-text tables. */
 bool unit_begin(request_run *r) {
-        if ((!r->alone || control(r, r->c->begin)) && control(r, r->c->savepoint))
-                return true;
+        if ((!r->alone || control(r, r->c->begin)) && control(r, r->c->savepoint)) {
+                if (request_settings_begin_transaction(&r->c->settings) < 0)
+                        r->error = RQ_ENOMEM;
+                return r->error >= 0;
+        }
         if (r->error >= 0 && r->alone)
                 r->error = RQ_EIO;
         r->again_alone = r->error >= 0;
         return false;
+}
+
+void unit_revert_keys(request_run *r, keys_choice keys) {
+        if (!request_settings_revert_keys(&r->c->settings, keys))
+                return;
+        statements_forget(r->c->statements); /* they were prepared with the other setting */
+        r->has_unused_keys_off &= keys == KEYS_OFF;
+}
+
+void unit_end_settings(request_run *r, bool kept) {
+        if (!kept)
+                unit_revert_keys(r, r->c->settings.outer_keys);
+        if (r->error >= 0)
+                r->error = request_settings_end_transaction(&r->c->settings);
 }
 
 bool unit_end(request_run *r, bool keep) {
@@ -57,8 +74,7 @@ bool unit_end(request_run *r, bool keep) {
                 }
         }
         r->ended = false;
-        if (r->error >= 0)
-                r->error = request_settings_end_transaction(&c->settings);
+        unit_end_settings(r, kept);
         if (!kept && c->analyzed)
                 entry_reload_schema(c);
         return kept;

@@ -15,6 +15,10 @@ bool unit_begin(request_run *r);
  * the batch is the reason; else the end itself failed, which is an outcome: */
 bool unit_end(request_run *r, bool keep);
 extern const char unit_end_failed[]; /* for the client */
+/* The part of unit_end() that concerns the request's pragmas. */
+void unit_end_settings(request_run *r, bool kept);
+/* After a rollback, gives PRAGMA foreign_keys its earlier value. */
+void unit_revert_keys(request_run *r, keys_choice keys);
 /* Ends the transaction that SQLite has open, with all that is in it. */
 void unit_roll_back(request_run *r);
 

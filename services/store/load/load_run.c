@@ -98,7 +98,7 @@ static void run_setting(load_run *run, statement *st) {
         const request_setting setting = st->setting;
         const bool on = st->setting_on;
         statements_release(c->statements, st);
-        rq_err r = request_settings_set(&c->settings, setting, on);
+        rq_err r = request_settings_set(&c->settings, setting, on, false);
         if (r < 0)
                 run->problem->error = r;
         statements_forget(c->statements); /* they were prepared without this setting */

@@ -161,10 +161,8 @@ static const char *enter_session(db_reader *r) {
                 return NULL;
         if (!read_notes(r->query, &r->notes))
                 return fail_request(r, ERROR_INVALID_REQUEST, SESSION_NOTES_UNREADABLE);
-        for (request_setting s = SETTING_NONE + 1; s < SETTING_COUNT; s++)
-                if ((r->notes.said & 1u << s) != 0 &&
-                    request_settings_set(&r->settings, s, (r->notes.on & 1u << s) != 0) < 0)
-                        return fail_request(r, ERROR_OVERLOADED, "out of memory");
+        if (request_settings_enter(&r->settings, &r->notes) < 0)
+                return fail_request(r, ERROR_OVERLOADED, "out of memory");
         if (!request_settings_are_plain(&r->settings))
                 statements_note_settings(r->statements, true);
         return NULL;
@@ -190,6 +188,8 @@ static void follow_foreign_keys(db_reader *r) {
         statements_set_foreign_keys(r->statements, r->settings.foreign_keys);
 }
 
+static bool in_transaction(const db_reader *r) { return r->open.open || r->query->transaction; }
+
 static void end_answer(db_reader *r, const char *problem) {
         char text[SESSION_NOTES_BYTES];
         json_end(r->json, problem);
@@ -202,6 +202,11 @@ static void end_answer(db_reader *r, const char *problem) {
         if (!r->in_session)
                 return;
         r->notes.index = r->notes.index > r->index ? r->notes.index : r->index;
+        const settings_view view = !in_transaction(r) ? SETTINGS_NOW
+                                   : !r->open.open && json_status(r->json)->error == ERROR_NONE
+                                           ? SETTINGS_AFTER_COMMIT
+                                           : SETTINGS_AFTER_ROLLBACK;
+        request_settings_note(&r->settings, view, &r->notes);
         session_notes_write(&r->notes, text);
         json_put_session(r->json, text);
 }
@@ -405,6 +410,10 @@ static bool run_control(db_reader *r, const statement *st, bool *ret_slot) {
         char problem[MOVE_PROBLEM_BYTES];
         transaction_move move = transaction_stack_move(&r->open, st->control, st->savepoint, problem);
         bool good = problem[0] == '\0';
+        if (move.kind == CONTROL_SAVEPOINT)
+                move.keys = request_settings_keys(&r->settings);
+        if (good && move.undoes)
+                (void) request_settings_revert_keys(&r->settings, move.closes ? r->settings.outer_keys : move.keys);
         if (good)
                 r->gave_up |= transaction_stack_moved(&r->open, &move, st->savepoint) < 0;
         else if (*ret_slot)
@@ -488,8 +497,19 @@ static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor,
         return false;
 }
 
+/* Gives the settings what a statement would do to them on the writer. SQLite sees none of the client's transactions
+ * here, and ends defer_foreign_keys within them, too. */
+static rq_err follow_settings(db_reader *r, const statement *st) {
+        if (st->setting != SETTING_NONE)
+                return request_settings_set(&r->settings, st->setting, st->setting_on, in_transaction(r));
+        if (r->settings.said == 0 || !rq_sqlite_uses_database(st->stmt))
+                return RQ_OK;
+        return in_transaction(r) ? request_settings_begin_transaction(&r->settings)
+                                 : request_settings_end_transaction(&r->settings);
+}
+
 /* Runs all statements of a text. The text's result is the rows of the last statement that has some.
- * What follows that one has nothing to do. */
+ * What follows that one only begins or ends a transaction, or changes a setting. */
 static rq_err run_text(db_reader *r, const Rq__Statement *in) {
         rq_bytes rest = sql_of(in);
         parameter_cursor cursor = { .parameters = in->parameters, .count = in->n_parameters };
@@ -503,11 +523,12 @@ static rq_err run_text(db_reader *r, const Rq__Statement *in) {
                 json_error_result(r->json, timed_out_text, true);
                 return RQ_OK;
         }
-        for (size_t i = 0; rest.size > 0 && go_on && (!slot || r->open.open); i++) {
+        for (size_t i = 0; rest.size > 0 && go_on && !(slot && statements_blank(rest)); i++) {
+                const bool is_skipped = slot && !r->open.open;
                 statement st;
                 rq_bytes sql = rest;
                 rq_err e = statements_prepare(r->statements, sql, &st, &rest);
-                if (e < 0)
+                if (e < 0 || (is_skipped && st.problem != NULL))
                         return e;
                 if (st.problem != NULL && st.code == SQLITE_INTERRUPT) {
                         note_code(r, st.code);
@@ -539,8 +560,14 @@ static rq_err run_text(db_reader *r, const Rq__Statement *in) {
                 }
                 if (st.stmt != NULL) {
                         bool answer_rows = i == rows_at && sqlite3_column_count(st.stmt) > 0;
-                        go_on = run_statement(r, &st, &cursor, answer_rows, &slot);
+                        const bool begins = (st.control == CONTROL_BEGIN || st.control == CONTROL_SAVEPOINT) &&
+                                            r->query->request_mode && !r->query->as_query;
+                        go_on = is_skipped && !begins ? st.readonly
+                                                      : run_statement(r, &st, &cursor, answer_rows, &slot);
+                        e = follow_settings(r, &st);
                         statements_release(r->statements, &st);
+                        if (e < 0)
+                                return e;
                 }
         }
         if (!slot)
@@ -659,6 +686,8 @@ static db_read_outcome run_in_snapshot(db_reader *r) {
         const db_read_outcome place = r->query->request_mode && !describe ? choose_place(r) : DB_READ_DONE;
         if (place != DB_READ_DONE)
                 return place == DB_READ_FAILED ? fail(r, "out of memory") : place;
+        if (request_settings_begin_transaction(&r->settings) < 0)
+                return fail(r, "out of memory");
         r->late_problem[0] = '\0';
         for (size_t i = 0; i < r->query->n_statements && r->over == NULL; i++) {
                 /* Many small results are sent before the end, too. */

@@ -102,10 +102,13 @@ static int on_pragma(authorizer *a, const char *name, const char *value, const c
         const bool reads = a->rules == STATEMENTS_READER;
         if (a->level < SQL_RULES_0_2)
                 return on_pragma_1(a, name, value);
-        pragma_verdict verdict = pragma_judge(name, value, reads, a->foreign_keys);
+        pragma_verdict verdict = pragma_judge(name, value, reads, a->foreign_keys, a->followed_level);
+        if (!a->seen.asks_pragma) /* later ones are those of virtual tables */
+                a->seen.check = pragma_commit_check(name);
         a->seen.asks_pragma = true;
         a->needs_view = reads && (a->has_settings || verdict.act == PRAGMA_DENY) &&
-                        pragma_judge(name, value, false, a->foreign_keys).act == PRAGMA_SET;
+                        verdict.setting != SETTING_DEFER_FOREIGN_KEYS &&
+                        pragma_judge(name, value, false, a->foreign_keys, a->followed_level).act == PRAGMA_SET;
         if (a->needs_view && a->has_settings)
                 return refuse(a, "PRAGMA %s=%.20s changes the session, which only who may write can do", name, value);
         switch (verdict.act) {
@@ -170,7 +173,9 @@ static int on_function(authorizer *a, const char *name) {
 }
 
 /* pragma_optimize would run ANALYZE. */
-static bool only_shows(const char *pragma) { return pragma_judge(pragma, NULL, false, false).act == PRAGMA_RUN; }
+static bool only_shows(const char *pragma) {
+        return pragma_judge(pragma, NULL, false, false, RECORD_FEATURE_LEVEL).act == PRAGMA_RUN;
+}
 
 static bool is_local_in_write(const authorizer *a, const char *table) {
         if (a->rules != STATEMENTS_WRITER || strncasecmp(table, "pragma_", 7) != 0)
@@ -191,7 +196,10 @@ static int on_read(authorizer *a, const char *table) {
                 a->missing = true;
                 return refuse(a, "no such table: %s", table);
         }
-        a->seen.finds_tables |= strncasecmp(table, "pragma_", 7) == 0 || strcasecmp(table, "vector_top_k") == 0;
+        const bool is_pragma = strncasecmp(table, "pragma_", 7) == 0;
+        a->seen.reads_schema |= is_pragma ? pragma_commit_check(table + 7) != COMMIT_CHECKS_NOTHING
+                                          : is_schema_table(table);
+        a->seen.finds_tables |= is_pragma || strcasecmp(table, "vector_top_k") == 0;
         if (strcasecmp(table, "vector_top_k") == 0) {
                 a->seen.lengthy = true;
                 a->missing = a->rules == STATEMENTS_WRITER && a->level < SQL_RULES_0_3;
@@ -421,7 +429,8 @@ rq_err authorizer_init(authorizer *a, sqlite3 *db, statements_rules rules, const
                 (void) sqlite3_create_module(db, "sqlite_dbpage", NULL, NULL);
                 rules = STATEMENTS_WRITER;
         }
-        *a = (authorizer) { .rules = rules, .level = RECORD_FEATURE_LEVEL, .extensions = e, .foreign_keys = on != 0 };
+        *a = (authorizer) { .rules = rules, .level = RECORD_FEATURE_LEVEL, .followed_level = RECORD_FEATURE_LEVEL,
+                            .recorder.level = RECORD_FEATURE_LEVEL, .extensions = e, .foreign_keys = on != 0 };
         (void) sqlite3_set_authorizer(db, authorize, a);
         rq_sqlite_use_hook(db, on_use, a);
         return RQ_OK;

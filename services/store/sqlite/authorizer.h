@@ -22,7 +22,9 @@ typedef struct statement_traits {
         bool skews; /* it may leave SQLite with other estimates than a restart would bring */
         bool lengthy; /* it may not run on the loop */
         bool calls, reads_page; /* it calls a function; it reads sqlite_schema.rootpage */
+        bool reads_schema;  /* also through a pragma */
         bool asks_pragma, asks_data_version, finds_tables;
+        commit_check check; /* the authorizer sets it for a pragma, statements.c for the rest */
         bool reads_rows, may_flush, is_private; /* only with allows_local; see statement */
         bool sets_header;   /* user_version or application_id */
         bool reads_answers; /* it reads the idempotency records */
@@ -38,6 +40,7 @@ typedef struct statement_traits {
 typedef struct authorizer {
         statements_rules rules;
         uint32_t level;    /* of SQL, whose rules hold (record.h): authorizer_set_level() */
+        uint32_t followed_level; /* statements_follow_level() */
         bool has_settings; /* a reader has those of a session: to make one isn't nothing, even the usual one */
         bool shows_pages;  /* to be true while a statement is prepared that stores nothing */
         bool allows_local; /* to be true while a local statement is prepared, and runs */

@@ -7,6 +7,7 @@
 #include "access.h"
 #include "core/allowed.h"
 #include "core/pragmas.h"
+#include "feature_levels.h"
 #include "sqlite/sqlite_uses.h"
 
 /* An element of needs.tables: u8 privileges, u32 size of the name, the name. */
@@ -62,11 +63,11 @@ static bool is_public_pragma(const needs_recorder *r, const char *name) {
                 "index_xinfo", "journal_mode", "legacy_alter_table", "recursive_triggers", "schema_version",
                 "table_info", "table_list", "table_xinfo", "user_version", NULL,
         };
-        return r->as_0_5 ? is_among(name, of_0_5) : pragma_shows_no_data(name);
+        return r->level < SQL_RULES_0_6 ? is_among(name, of_0_5) : pragma_shows_no_data(name);
 }
 
 static unsigned needed_by_pragma(const needs_recorder *r, const char *name, const char *value) {
-        const pragma_verdict verdict = pragma_judge(name, value, false, false);
+        const pragma_verdict verdict = pragma_judge(name, value, false, false, r->level);
         if (verdict.act == PRAGMA_SET && verdict.setting == SETTING_FOREIGN_KEYS)
                 return 0; /* the writes that follow are checked instead (docs/internals/access.md#what-sql-needs) */
         if (verdict.act == PRAGMA_SET) /* turning defer_foreign_keys off forgets the violations so far */

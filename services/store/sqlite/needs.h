@@ -23,7 +23,7 @@ typedef struct needs {
 /* {0} is ready. */
 typedef struct needs_recorder {
         bool with_barriers; /* the owner's */
-        bool as_0_5;        /* likewise: most settings need select, as in entries of that version */
+        uint32_t level;     /* likewise: the feature level whose rules for pragmas apply */
         bool out_of_memory;
         needs seen;         /* valid until the next use is noted */
         rq_buf tables;

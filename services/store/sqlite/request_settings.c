@@ -2,6 +2,9 @@
 
 #include <stdio.h>
 
+enum { KEYS_BIT = 1U << SETTING_FOREIGN_KEYS };
+_Static_assert(SESSION_DEFERS_KEYS == 1 << SETTING_DEFER_FOREIGN_KEYS, "sessions have the same bits");
+
 static bool usual(const request_settings *s, request_setting setting) {
         return setting == SETTING_FOREIGN_KEYS && s->foreign_keys;
 }
@@ -32,7 +35,13 @@ void request_settings_set_database(request_settings *s, bool foreign_keys) {
         (void) carry_out(s, SETTING_FOREIGN_KEYS, foreign_keys); /* it only changes a flag */
 }
 
-rq_err request_settings_set(request_settings *s, request_setting setting, bool on) {
+keys_choice request_settings_keys(const request_settings *s) {
+        if ((s->said & KEYS_BIT) == 0)
+                return KEYS_OF_DATABASE;
+        return request_settings_changes(s, SETTING_FOREIGN_KEYS, true) ? KEYS_OFF : KEYS_ON;
+}
+
+static rq_err set(request_settings *s, request_setting setting, bool on) {
         const uint32_t bit = 1u << setting;
         rq_err r = carry_out(s, setting, on);
         if (r < 0)
@@ -42,10 +51,49 @@ rq_err request_settings_set(request_settings *s, request_setting setting, bool o
         return RQ_OK;
 }
 
+rq_err request_settings_set(request_settings *s, request_setting setting, bool on, bool in_transaction) {
+        if (request_settings_ignore(s, setting, in_transaction))
+                return RQ_OK;
+        const rq_err r = set(s, setting, on);
+        if (!in_transaction)
+                s->outer_keys = request_settings_keys(s);
+        return r;
+}
+
+rq_err request_settings_enter(request_settings *s, const session_notes *notes) {
+        rq_err r = RQ_OK;
+        for (request_setting setting = SETTING_NONE + 1; setting < SETTING_COUNT && r >= 0; setting++)
+                if ((notes->said & 1U << setting) != 0)
+                        r = request_settings_set(s, setting, (notes->on & 1U << setting) != 0, false);
+        return r;
+}
+
+rq_err request_settings_begin_transaction(request_settings *s) {
+        return request_settings_defer_keys(s) && !s->has_old_rules ? set(s, SETTING_DEFER_FOREIGN_KEYS, true) : RQ_OK;
+}
+
+bool request_settings_revert_keys(request_settings *s, keys_choice keys) {
+        if (s->has_old_rules || keys == request_settings_keys(s))
+                return false;
+        /* It only changes a flag. */
+        (void) set(s, SETTING_FOREIGN_KEYS, keys == KEYS_OF_DATABASE ? s->foreign_keys : keys == KEYS_ON);
+        if (keys == KEYS_OF_DATABASE)
+                s->said &= ~(uint32_t) KEYS_BIT;
+        return true;
+}
+
 rq_err request_settings_end_transaction(request_settings *s) {
-        return (s->unusual & 1u << SETTING_DEFER_FOREIGN_KEYS) != 0
-                       ? request_settings_set(s, SETTING_DEFER_FOREIGN_KEYS, false)
-                       : RQ_OK;
+        s->outer_keys = request_settings_keys(s);
+        return request_settings_defer_keys(s) ? set(s, SETTING_DEFER_FOREIGN_KEYS, false) : RQ_OK;
+}
+
+void request_settings_note(const request_settings *s, settings_view view, session_notes *notes) {
+        const keys_choice keys =
+                view == SETTINGS_AFTER_ROLLBACK && !s->has_old_rules ? s->outer_keys : request_settings_keys(s);
+        notes->said = (s->said & ~(uint32_t) KEYS_BIT) | (keys != KEYS_OF_DATABASE ? KEYS_BIT : 0);
+        notes->on = (s->unusual & ~(uint32_t) KEYS_BIT) | (keys == KEYS_ON ? KEYS_BIT : 0);
+        if (view != SETTINGS_NOW || s->has_old_rules || !request_settings_defer_keys(s))
+                (void) session_notes_end_deferral(notes);
 }
 
 rq_err request_settings_end(request_settings *s) {
@@ -53,7 +101,8 @@ rq_err request_settings_end(request_settings *s) {
         for (request_setting setting = SETTING_NONE + 1; s->unusual != 0 && setting < SETTING_COUNT && r >= 0;
              setting++)
                 if ((s->unusual & 1u << setting) != 0)
-                        r = request_settings_set(s, setting, usual(s, setting));
+                        r = set(s, setting, usual(s, setting));
+        s->outer_keys = KEYS_OF_DATABASE;
         s->said = 0;
         return r;
 }

@@ -25,7 +25,7 @@ enum {
         PREPARE_BYTES_MAX    = 32 * 1024 * 1024,
         PREPARE_BYTES_FACTOR = 64, /* and so much more for each byte of its text */
         PREPARE_HIDE         = 0x40, /* a flag: packaging/sqlite/22-hidden-table.patch */
-        PREPARE_CHECK_COPIES = 0x08, /* a flag: packaging/sqlite/40-copied-names.patch */
+        PREPARE_CHECK_COPIES = 0x08, /* a flag: packaging/sqlite/36-copied-names.patch */
 };
 
 struct statements {
@@ -33,7 +33,6 @@ struct statements {
         authorizer authorizer;
         statement_cache cache;
         bool own_tables;
-        uint32_t followed_level;
         char problem[REFUSAL_BYTES];
         cached_statement *loose; /* a prepared statement that isn't cached; it is finalized at release */
         bool trusted_only;
@@ -51,7 +50,6 @@ rq_err statements_new(sqlite3 *db, statements_rules rules, const extensions *e, 
         if (s == NULL)
                 return RQ_ENOMEM;
         s->db = db;
-        s->followed_level = RECORD_FEATURE_LEVEL;
         statement_cache_init(&s->cache);
         rq_err r = authorizer_init(&s->authorizer, db, rules, e);
         if (r >= 0 && (sqlite3_set_clientdata(db, client_data_name, s, NULL) != SQLITE_OK ||
@@ -97,14 +95,13 @@ void statements_set_changed_index(statements *s, uint64_t index) { s->changed_in
 void statements_hide_answers(statements *s, bool hides) { s->authorizer.hides_answers = hides; }
 
 void statements_follow_level(statements *s, uint32_t level) {
-        if (s->followed_level == level)
+        if (s->authorizer.followed_level == level)
                 return;
         statements_forget(s);
-        s->followed_level = level;
-        s->authorizer.recorder.as_0_5 = level < SQL_RULES_0_6;
+        s->authorizer.followed_level = s->authorizer.recorder.level = level;
 }
 
-uint32_t statements_followed_level(const statements *s) { return s->followed_level; }
+uint32_t statements_followed_level(const statements *s) { return s->authorizer.followed_level; }
 
 void statements_note_settings(statements *s, bool has_settings) {
         statements_forget(s);
@@ -125,6 +122,7 @@ bool statements_take_skewed(statements *s) {
 }
 
 static bool is_writer(const statements *s) { return s->authorizer.rules == STATEMENTS_WRITER; }
+static bool follows_0_7(const statements *s) { return s->authorizer.followed_level >= SQL_RULES_0_7; }
 
 /* --- rights ----------------------------------------------------------------------- */
 
@@ -220,6 +218,12 @@ static rq_bytes rest_behind(rq_bytes sql, size_t consumed) {
         return rq_bytes_of(sql.data + consumed, sql.size - consumed);
 }
 
+static unsigned prepare_flags(const statements *s) {
+        const uint32_t level = s->authorizer.followed_level;
+        return SQLITE_PREPARE_PERSISTENT | (level < SQL_RULES_0_5 ? 0 : PREPARE_HIDE) |
+               (level < SQL_RULES_0_7 ? 0 : PREPARE_CHECK_COPIES);
+}
+
 /* Prepares the first statement of a long text. SQLite copies the whole text that it is given, and
  * the statement may be a small part of it. So SQLite gets pieces, which grow until one holds the
  * statement's end. */
@@ -227,8 +231,7 @@ static int prepare_piecewise(statements *s, rq_bytes sql, sqlite3_stmt **ret_stm
         /* This reads the schema, if it isn't in memory, and so not at the expense of the statement. If it fails, so
          * does the statement. */
         (void) sqlite3_table_column_metadata(s->db, "main", "sqlite_schema", NULL, NULL, NULL, NULL, NULL, NULL);
-        const unsigned flags = SQLITE_PREPARE_PERSISTENT | (s->followed_level < SQL_RULES_0_5 ? 0 : PREPARE_HIDE) |
-                               (s->followed_level < SQL_RULES_0_7 ? 0 : PREPARE_CHECK_COPIES);
+        const unsigned flags = prepare_flags(s);
         for (size_t size = PIECE_BYTES;; size *= 4) {
                 bool whole = size >= sql.size;
                 size_t given = whole ? sql.size : size;
@@ -278,11 +281,15 @@ static int prepare_with_barriers(statements *s, rq_bytes sql, sqlite3_stmt **stm
         return prepare_piecewise(s, sql, stmt, ret_consumed);
 }
 
-/* Prepares a statement again, so that it shows each node's page numbers. It must only show rows,
- * and call no function that could fail because of their values. */
-static int prepare_with_pages(statements *s, rq_bytes sql, sqlite3_stmt **stmt, size_t *ret_consumed) {
+/* Whether a writer's statement may show each node's page numbers. It must only show rows, and call no function that
+ * could fail because of their values. */
+static bool may_show_pages(const statements *s, sqlite3_stmt *stmt) {
         const statement_traits *seen = &s->authorizer.seen;
-        if (!seen->reads_page || seen->calls || !is_writer(s) || sqlite3_stmt_readonly(*stmt) == 0)
+        return seen->reads_page && !seen->calls && is_writer(s) && sqlite3_stmt_readonly(stmt) != 0;
+}
+
+static int prepare_with_pages(statements *s, rq_bytes sql, sqlite3_stmt **stmt, size_t *ret_consumed) {
+        if (!may_show_pages(s, *stmt))
                 return SQLITE_OK;
         (void) sqlite3_finalize(*stmt);
         s->authorizer.shows_pages = true;
@@ -309,7 +316,7 @@ static rq_err explain_failure(statements *s, rq_bytes sql, int code, uint64_t me
                 ret->place = offset >= 0 && (size_t) offset <= sql.size ? sql.data + offset : NULL;
         }
         ret->is_write = a->is_write;
-        ret->needs_local = a->needs_local && s->followed_level >= SQL_RULES_0_6;
+        ret->needs_local = a->needs_local && s->authorizer.followed_level >= SQL_RULES_0_6;
         ret->needs_view = a->needs_view;
         return RQ_OK;
 }
@@ -328,6 +335,21 @@ static bool refused_as_whole(statements *s, rq_bytes sql, statement *ret) {
                 fail(s, ret, SQLITE_ERROR,
                      "%s is not available in a write until all nodes of the cluster have version 0.2", newer);
         return newer != NULL;
+}
+
+/* Of the statement that was just prepared. A virtual table may have asked for pragmas of its own meanwhile. */
+static commit_check check_of(const statements *s, rq_bytes sql, sqlite3_stmt *stmt) {
+        const statement_traits *seen = &s->authorizer.seen;
+        const bool is_local = s->authorizer.allows_local;
+        if (sqlite3_stmt_isexplain(stmt) != 0)
+                return COMMIT_CHECKS_NOTHING;
+        if (!follows_0_7(s))
+                return is_local || seen->reads_page || seen->asks_pragma ? COMMIT_CHECKS_NOTHING : COMMIT_CHECKS_ROWS;
+        if (seen->asks_pragma && begins_with(sql, "pragma"))
+                return seen->check;
+        if (is_local)
+                return seen->reads_schema ? COMMIT_CHECKS_SCHEMA : COMMIT_CHECKS_NOTHING;
+        return may_show_pages(s, stmt) ? COMMIT_CHECKS_WITHOUT_PAGES : COMMIT_CHECKS_ROWS;
 }
 
 /* Takes stmt over, and keeps it for the next time if that is possible. consumed: how much of sql it has. */
@@ -358,6 +380,9 @@ static rq_err take_prepared(statements *s, rq_bytes sql, size_t consumed, sqlite
         c->schema_stamp = rq_sqlite_schema_stamp(s->db);
         c->consumed = consumed;
         c->traits = *seen;
+        c->traits.check = check_of(s, sql, stmt);
+        if (sqlite3_stmt_isexplain(stmt) != 0 && !follows_0_7(s)) /* in SQLite, preparing the pragma sets it */
+                c->traits.setting = SETTING_NONE;
         c->traits.inserts = seen->inserts && may_insert(sql);
         c->traits.is_void = !seen->ddl && !seen->changes && sqlite3_stmt_readonly(stmt) == 0 &&
                             (begins_with(sql, "drop") || begins_with(sql, "create"));
@@ -438,18 +463,15 @@ static rq_err prepare_new(statements *s, rq_bytes sql, statement *ret, cached_st
 static statement describe(const cached_statement *c) {
         const statement_traits *traits = &c->traits;
         const bool explains = sqlite3_stmt_isexplain(c->stmt) != 0;
-        statement st = { .stmt = c->stmt, .figure = c->figure, .savepoint = traits->savepoint };
-        if (!explains) {
-                st.control = traits->control;
-                st.setting = traits->setting;
-                st.setting_on = traits->setting_on;
-        }
+        statement st = { .stmt = c->stmt, .figure = c->figure, .savepoint = traits->savepoint,
+                         .control = explains ? CONTROL_NONE : traits->control, .setting = traits->setting,
+                         .setting_on = traits->setting_on };
         /* For EXPLAIN, SQLite answers as for the statement behind it. It counts control and questions
          * for the journal mode as writes. */
         st.readonly = sqlite3_stmt_readonly(c->stmt) != 0 || explains || st.control != CONTROL_NONE ||
                       traits->asks_journal_mode;
         st.brief = !traits->lengthy && st.control == CONTROL_NONE;
-        st.local = traits->reads_page || traits->asks_pragma || explains;
+        st.check = traits->check;
         st.calls = traits->calls;
         st.uses_changes = traits->uses_changes;
         st.writes_temporary = traits->writes_temporary && !st.readonly;
@@ -516,11 +538,15 @@ rq_err statements_prepare_local(statements *s, rq_bytes sql, statement *ret, rq_
                 return r;
         }
         rq_assert(s->loose != NULL);
-        ret->local = true;
         ret->reads_rows = s->loose->traits.reads_rows;
         ret->may_flush = s->loose->traits.may_flush;
         ret->is_private = s->loose->traits.is_private;
         return RQ_OK;
+}
+
+int statements_prepare_without_pages(statements *s, const statement *st, sqlite3_stmt **ret) {
+        rq_assert(st->check == COMMIT_CHECKS_WITHOUT_PAGES && !s->authorizer.shows_pages);
+        return sqlite3_prepare_v3(s->db, sqlite3_sql(st->stmt), -1, prepare_flags(s), ret, NULL);
 }
 
 void statements_release(statements *s, statement *st) {
@@ -572,9 +598,8 @@ bool statements_is_trusted(statements *s, rq_bytes sql, uint64_t schema_index) {
 /* --- looks at the text -------------------------------------------------------------- */
 
 bool statements_pragma_disallowed(const statements *s, rq_bytes sql) {
-        const uint32_t level = s->authorizer.level;
-        return level < SQL_RULES_0_2 ? sql_text_pragma_disallowed(sql)
-                                     : pragmas_refuse_request(sql, level >= SQL_RULES_0_6);
+        return s->authorizer.level < SQL_RULES_0_2 ? sql_text_pragma_disallowed(sql)
+                                                   : pragmas_refuse_request(sql, s->authorizer.followed_level);
 }
 
 bool statements_blank(rq_bytes sql) { return sql_text_blank(sql_start(sql)); }

@@ -36,8 +36,8 @@ rq_err statements_new(sqlite3 *db, statements_rules rules, const struct extensio
 void statements_set_level(statements *s, uint32_t level);
 
 /* The part of a level that an open transaction must share with its commit: whether sqlite_schema lists the table of
- * idempotency records, which pragmas need a privilege, how ALTER COLUMN converts values, and whether INSERT may copy a
- * missing column. At first it is that of this build. */
+ * idempotency records, the rules for pragmas, what a commit checks, how ALTER COLUMN converts values, and whether
+ * INSERT may copy a missing column. At first it is that of this build. */
 void statements_follow_level(statements *s, uint32_t level);
 uint32_t statements_followed_level(const statements *s);
 /* For PRAGMA data_version: the last entry that has changed what the next statements see. It may be an earlier one, but
@@ -79,7 +79,7 @@ typedef struct statement {
         bool writes_temporary; /* it changes the schema temp (tables, triggers...) or rows there, */
         bool makes_temporary; /* and creates something there */
         bool is_void;         /* CREATE … IF NOT EXISTS or DROP … IF EXISTS that has found nothing to do */
-        bool local;           /* its rows may differ between nodes: they show page numbers, pragmas or plans */
+        commit_check check;
         /* Of statements_prepare_local(): */
         bool reads_rows;      /* of a table, except for the schema */
         bool may_flush;       /* it uses a virtual table in a way that may write what that holds back */
@@ -112,6 +112,8 @@ rq_err statements_prepare(statements *s, rq_bytes sql, statement *ret, rq_bytes 
 /* The same, but the statement may use what differs between nodes, such as sqlite_version(). The caller sees to it that
  * no replicated data depends on it (execute/local_statements.h). It isn't cached. */
 rq_err statements_prepare_local(statements *s, rq_bytes sql, statement *ret, rq_bytes *ret_rest);
+/* Prepares a copy of st that reads NULL for each page number. The caller finalizes it. Returns SQLite's code. */
+int statements_prepare_without_pages(statements *s, const statement *st, sqlite3_stmt **ret);
 void statements_release(statements *s, statement *st);
 /* Between prepare and release: whether the store runs SQL of its own, which may read its private tables. */
 void statements_run_own(statements *s, bool is_own);

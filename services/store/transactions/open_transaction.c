@@ -163,7 +163,7 @@ bool open_transaction_rest(open_transaction *t) {
 static rq_err start_on_view(open_transaction *t) {
         t->clock_us = t->vm_steps = t->spent_us = 0;
         t->entry.size = 0;
-        t->answer_is_entry = false;
+        t->answer_is_entry = t->commits_setting = false;
         t->notes = (session_notes) {0};
         t->run = (request_run) { .c = &t->context, .alone = true, .spill_fd = -1, .schema_index = t->schema_index };
         writer_functions_begin_entry(&t->context.functions, 0, 0);
@@ -307,7 +307,7 @@ static void put_session(open_transaction *t) {
         char text[SESSION_NOTES_BYTES];
         if (t->run.notes == NULL)
                 return;
-        request_run_note_session(&t->run);
+        request_run_note_session(&t->run, t->once && !is_undone(t)); /* a transaction may end without a response */
         if (t->once && !is_undone(t) && t->context.has_temporary && temporary_image_is_empty(t->context.db))
                 t->notes.temporary = 0;
         else if (t->context.has_temporary)
@@ -610,6 +610,9 @@ transaction_outcome open_transaction_commit(open_transaction *t, const Rq__Reque
         /* Errors: the client would be told that all is kept. */
         if ((changed ? end_entry(t, request_rights(query)) : keep_temporary(t)) < 0)
                 return break_off(t, "out of memory: the transaction was rolled back");
+        const session_notes reported = t->notes;
+        request_run_note_session(&t->run, true);
+        t->commits_setting = !changed && (t->notes.said != reported.said || t->notes.on != reported.on);
         rq_buf entry = t->entry;
         t->entry = (rq_buf) {0};
         open_transaction_roll_back(t);
@@ -626,9 +629,12 @@ rq_bytes open_transaction_answer(const open_transaction *t) {
 }
 
 result_status open_transaction_status(const open_transaction *t) {
+        result_status status = { .transaction = t->entry.size > 0 ? TX_PREPARED : TX_COMMITTED };
+        if (t->commits_setting)
+                session_notes_write(&t->notes, status.session);
         if (t->answer_is_entry)
-                return (result_status) { .transaction = t->entry.size > 0 ? TX_PREPARED : TX_COMMITTED };
-        result_status status = *json_status(t->context.json);
+                return status;
+        status = *json_status(t->context.json);
         status.transaction = t->begun ? TX_OPEN : TX_ABORTED;
         status.floor_count = t->ids.count;
         for (size_t i = 0; i < t->ids.count; i++) /* an upsert or OR IGNORE may not have used its id */

@@ -32,6 +32,7 @@ struct open_transaction {
         const char *request_problem; /* of such statements as a whole, or NULL */
         char problem[TRANSACTION_PROBLEM_BYTES];
         bool answer_is_entry;
+        bool commits_setting;    /* its commit changes the session's state, and has no entry that would return that */
 
         /* For steps on the loop's thread. */
         struct { rq_buf rights; uint32_t feature_level; } rules; /* of its first step */

@@ -71,7 +71,7 @@ bool open_transaction_is_current(const open_transaction *t) { return applier_hi(
 
 bool open_transaction_repeat(open_transaction *t, const open_transaction *old, const Rq__Request *query,
                              const atomic_bool *stop) {
-        /* Digests leave out what pragmas and EXPLAIN say about the schema. */
+        /* Digests leave out what EXPLAIN says about the schema, and below SQL_RULES_0_7 what pragmas do. */
         if (!is_repeatable(old) || applier_schema_index(t->applier) > old->schema_index ||
             t->settings_index != old->settings_index)
                 return false;

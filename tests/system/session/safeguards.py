@@ -229,6 +229,7 @@ def read_only_transactions(c):
             codes.append(send(execute(begin), execute(WRITES[0]), execute("COMMIT"))[1].get("code"))
         codes.append(send({"type": "sequence", "sql": READONLY + "; DELETE FROM t; COMMIT"})[0].get("code"))
         c.check(set(codes) == {"SQLITE_READONLY"}, f"{route}: {codes}")
+        c.check(error_of(send(execute("ROLLBACK"))[0]) is None, route + ": ROLLBACK ends the failed script's transaction")
         c.check(len(send(read_batch("SELECT * FROM t"))[0]["result"]["step_results"][1]["rows"]) == 2, route + ": a batch reads")
         results = send(*map(execute, (READONLY, "ROLLBACK", "BEGIN", "UPDATE t SET x = x", "COMMIT")))
         c.check(not any(map(error_of, results)), f"{route}: the next transaction writes: {results}")

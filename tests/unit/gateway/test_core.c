@@ -50,6 +50,7 @@ static void first_words(void **state) {
 }
 
 static bool only_rows(const char *sql) { return sql_only_changes_rows(rq_bytes_text(sql)); }
+static bool has_write(const char *sql) { return sql_has_write(rq_bytes_text(sql)); }
 static bool temporary(const char *sql) { return sql_may_make_temporary(rq_bytes_text(sql)); }
 
 static void statements_that_only_change_rows(void **state) {
@@ -60,6 +61,12 @@ static void statements_that_only_change_rows(void **state) {
                      only_rows("") || only_rows("inserts") || only_rows("CREATE TABLE t(v)"));
         assert_true(temporary("create Temp table t(v)") && temporary("DELETE FROM t; CREATE TABLE temp.k(v)"));
         assert_false(temporary("INSERT INTO readings(temp) VALUES('temporary')") || temporary("CREATE TABLE t(v)"));
+        assert_true(temporary("SELECT 1; CREATE TEMP TABLE t(v)") && temporary("PRAGMA temp.user_version = 1"));
+        assert_false(temporary("SELECT temp FROM readings") || temporary("PRAGMA temp_store = MEMORY"));
+        assert_true(has_write("SELECT 1; DROP TABLE t") && has_write("WITH a(x) AS (SELECT (1)), b AS (SELECT ')') "
+                                                                     "/**/ DELETE FROM t"));
+        assert_false(has_write("WITH a(x) AS (SELECT 1) SELECT replace(x, 1, 2) FROM a; PRAGMA table_info(t)") ||
+                     has_write("") || has_write("WITH )"));
 }
 
 static bool refused(const char *sql) { return sql_is_refused_pragma(rq_bytes_text(sql)); }

@@ -253,6 +253,13 @@ static void texts_that_are_cut(void **state) {
         check_text(first, "SELECT 1; ");
         assert_true(cut_text(later, true, rq_buf_bytes(&open), &first, &later));
         check_text(later, "SELECT 2");
+        const rq_bytes other = rq_bytes_text("SAVEPOINT b; ROLLBACK TO a; RELEASE b");
+        assert_false(cut_text(other, true, rq_buf_bytes(&open), &first, &later));
+        assert_true(cut_text(rq_bytes_text("SELECT 1; SAVEPOINT [A]"), true, rq_buf_bytes(&open), &first, &later));
+        check_text(later, "SAVEPOINT [A]");
+        assert_int_equal(savepoints_add(&open, rq_bytes_text("[A]")), RQ_OK);
+        assert_true(cut_text(other, true, rq_buf_bytes(&open), &first, &later));
+        check_text(first, "SAVEPOINT b; ");
         rq_buf_done(&open);
 }
 
@@ -294,6 +301,10 @@ static void settings(void **state) {
                 { "PRAGMA foreign_keys", SQL_FOREIGN_KEYS, SQL_ASKS },
                 { "PRAGMA foreign_keys;", SQL_FOREIGN_KEYS, SQL_ASKS },
                 { "PRAGMA recursive_triggers=0", SQL_RECURSIVE_TRIGGERS, SQL_SETS_OFF },
+                { "PRAGMA /**/ \"foreign_keys\" = +01 -- on", SQL_FOREIGN_KEYS, SQL_SETS_ON },
+                { "PRAGMA foreign_keys=256", SQL_FOREIGN_KEYS, SQL_SETS_OFF },
+                { "PRAGMA foreign_keys=NULL", SQL_SETTINGS, SQL_ASKS },
+                { "PRAGMA other.foreign_keys=OFF", SQL_SETTINGS, SQL_ASKS },
                 { "PRAGMA foreign_keys=ON; SELECT 1", SQL_SETTINGS, SQL_ASKS },
                 { "PRAGMA foreign_key_check", SQL_SETTINGS, SQL_ASKS },
                 { "SELECT 1", SQL_SETTINGS, SQL_ASKS },

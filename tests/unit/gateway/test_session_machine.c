@@ -149,6 +149,8 @@ static prediction predict(model m, session_event e) {
                 return then(in_doubt, DO_NOTHING);
         if (e == ON_ABANDON)
                 return then(!busy ? m : m.step == DO_ROLLBACK ? idle : aborted, DO_NOTHING);
+        if (e == ON_LEFT_OPEN)
+                return m.begun || m.commit_failed || busy ? then(m, DO_INVALID) : then(aborted, DO_REPORT);
         if (e <= ON_ROLLBACK)
                 return busy ? then(m, DO_INVALID) : command(m, e);
         if (busy)

@@ -6,6 +6,11 @@
 #include <cmocka.h>
 
 #include "core/pragmas.h"
+#include "feature_levels.h"
+
+static pragma_verdict judge(const char *name, const char *value, bool reads, bool foreign_keys) {
+        return pragma_judge(name, value, reads, foreign_keys, RECORD_FEATURE_LEVEL);
+}
 
 static void test_each_is_decided(void **state) {
         (void) state;
@@ -29,23 +34,25 @@ static void test_each_is_decided(void **state) {
                 { "case_sensitive_like", "off", PRAGMA_PASS, PRAGMA_PASS, "" },
                 { "short_column_names", "off", PRAGMA_DENY, PRAGMA_DENY, NULL },
                 { "foreign_keys", "OFF", PRAGMA_SET, PRAGMA_DENY, NULL },
-                { "foreign_keys", "ON", PRAGMA_SET, PRAGMA_PASS, "" },
-                { "defer_foreign_keys", "ON", PRAGMA_SET, PRAGMA_PASS, "" },
+                { "foreign_keys", "ON", PRAGMA_SET, PRAGMA_SET, "" },
+                { "defer_foreign_keys", "ON", PRAGMA_SET, PRAGMA_SET, "" },
+                { "recursive_triggers", "ON", PRAGMA_SET, PRAGMA_DENY, NULL },
+                { "recursive_triggers", "OFF", PRAGMA_SET, PRAGMA_PASS, "" },
                 { "schema_version", "7", PRAGMA_DENY, PRAGMA_DENY, "PRAGMA schema_version can't be set, only read" },
                 { "nonsense", "7", PRAGMA_PASS, PRAGMA_PASS, "" },
         };
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-                const pragma_verdict write = pragma_judge(cases[i].name, cases[i].value, false, true);
-                const pragma_verdict read = pragma_judge(cases[i].name, cases[i].value, true, true);
+                const pragma_verdict write = judge(cases[i].name, cases[i].value, false, true);
+                const pragma_verdict read = judge(cases[i].name, cases[i].value, true, true);
                 if (write.act != cases[i].write || read.act != cases[i].read)
                         fail_msg("%s = %s: %d in a write, %d in a read", cases[i].name, cases[i].value, (int) write.act,
                                  (int) read.act);
                 if (cases[i].text != NULL)
                         assert_string_equal(write.text, cases[i].text);
         }
-        assert_int_equal(pragma_judge("foreign_keys", "yes", false, false).setting, SETTING_FOREIGN_KEYS);
-        assert_true(pragma_judge("foreign_keys", "yes", false, false).on &&
-                    !pragma_judge("foreign_keys", "what", false, false).on);
+        assert_int_equal(judge("foreign_keys", "yes", false, false).setting, SETTING_FOREIGN_KEYS);
+        assert_true(judge("foreign_keys", "yes", false, false).on &&
+                    !judge("foreign_keys", "what", false, false).on);
         assert_string_equal(pragma_of_setting(SETTING_LEGACY_ALTER_TABLE), "legacy_alter_table");
 }
 
@@ -69,13 +76,17 @@ static void test_texts_that_are_refused_for_one(void **state) {
                 "INSERT INTO t VALUES('; PRAGMA query_only=1')", "PRAGMA query_only=0", "", "PRAGMA", "PRAGMA main.",
                 ";",
         };
-        for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
-                if (!pragmas_refuse_request(rq_bytes_text(refused[i]), true))
-                        fail_msg("not refused: %s", refused[i]);
-        for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
-                if (pragmas_refuse_request(rq_bytes_text(taken[i]), true))
-                        fail_msg("refused: %s", taken[i]);
-        assert_false(pragmas_refuse_request(rq_bytes_text("PRAGMA query_only=0x1"), false));
+        for (uint32_t level = SQL_RULES_0_6; level <= RECORD_FEATURE_LEVEL; level++) {
+                for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
+                        if (!pragmas_refuse_request(rq_bytes_text(refused[i]), level))
+                                fail_msg("not refused: %s", refused[i]);
+                for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
+                        if (pragmas_refuse_request(rq_bytes_text(taken[i]), level))
+                                fail_msg("refused: %s", taken[i]);
+        }
+        assert_false(pragmas_refuse_request(rq_bytes_text("PRAGMA query_only=0x1"), SQL_RULES_0_5));
+        assert_true(pragmas_refuse_request(rq_bytes_text("PRAGMA query_only=256"), SQL_RULES_0_6));
+        assert_false(pragmas_refuse_request(rq_bytes_text("PRAGMA query_only=256"), SQL_RULES_0_7));
         assert_true(pragmas_only(rq_bytes_text("")) && pragmas_only(rq_bytes_text("; PRAGMA a=';' ; -- x\n pragma b")));
         assert_false(pragmas_only(rq_bytes_text("PRAGMA a; SELECT 1")) ||
                      pragmas_only(rq_bytes_text("DROP TABLE pragma")));
