@@ -43,7 +43,6 @@ REFUSALS = (
             lambda model, sql, args: words(sql).name == "foreign_keys" and words(sql).value and model.db.has_violation()),
     Refusal("Unavailable pragmas", r"PRAGMA \w+=\w+ is not available",
             lambda model, sql, args: words(sql).name in ALWAYS_OFF and words(sql).value != "OFF"),
-    Refusal("Unavailable pragmas", r"EXPLAIN PRAGMA \w+ with a value is not available", lambda model, sql, args: words(sql).explain),
     Refusal("Parameter names", r'name "\w+" does not begin with a letter',
             lambda model, sql, args: isinstance(args, dict) and not all(name[1].isalpha() for name in args)),
     Refusal("Values of one node", r".*is not available in a write: its \w+ may differ between nodes", lambda model, sql, args: LOCAL_VALUES.search(sql)),
