@@ -9,7 +9,8 @@ from like_sqlite.generator import Request, Session, Text, single, sql_of
 from like_sqlite.model import Model
 from like_sqlite.protocols import KEYS_ON
 from like_sqlite.verdict import Verdict, agree
-from like_sqlite.vocabulary import COUNTERS, SETTINGS
+from like_sqlite.vocabulary import COUNTERS, ODD_VALUES, SETTINGS
+from like_sqlite.words import words
 
 STATE = [single(sql) for sql in (COUNTERS, *("PRAGMA " + name for name in SETTINGS), "SELECT type, name, sql FROM sqlite_temp_master ORDER BY name")]
 
@@ -82,6 +83,7 @@ def new_refusal(verdict, released):
     """A refusal of a statement that the released version ran, in a session that it got right."""
     if released.difference is None:
         for row, sql in verdict.refused:
-            if (row, sql) not in released.refused and row not in NEW_REFUSALS:
+            was_misread = words(sql).name == "foreign_keys" and (words(sql).value or "").strip() in ODD_VALUES     # by version 0.6
+            if (row, sql) not in released.refused and row not in NEW_REFUSALS and not was_misread:
                 return sql, "no refusal, as in the released version", "refused: " + row
     return None
