@@ -7,7 +7,7 @@
 /* The fields of Result. */
 enum {
         LAST = 1, INDEX, VIA_LOG, ENDED, WINDOW, WINDOW_AT, WINDOW_BYTES, FIRST_REQUEST,
-        HAS_STATUS, FIRST_ERROR, REQUEST_ERROR, TRANSACTION, SESSION, GENERATED,
+        HAS_STATUS, FIRST_ERROR, REQUEST_ERROR, TRANSACTION, SESSION, GENERATED, SAVEPOINT_MOVES,
 };
 enum { ID_RANGE_BYTES = 12 };
 
@@ -55,7 +55,7 @@ size_t result_header_encode(const result_header *header, uint8_t out[static RESU
         p = wire_put_number(p, TRANSACTION, status->transaction);
         if (status->session[0] != '\0')
                 p = wire_put_bytes(p, SESSION, status->session, strlen(status->session));
-        return (size_t) (put_generated(p, status) - out);
+        return (size_t) (wire_put_number(put_generated(p, status), SAVEPOINT_MOVES, status->savepoint_moves) - out);
 }
 
 static bool take_session(rq_bytes text, result_status *status) {
@@ -101,6 +101,7 @@ rq_err result_header_decode(rq_bytes body, result_header *header) {
                         if (!take_generated(bytes, status))
                                 return RQ_EPROTO;
                         break;
+                case SAVEPOINT_MOVES: status->savepoint_moves = (uint32_t) number; break;
                 default: break; /* of a later version */
                 }
         }

@@ -28,6 +28,7 @@ typedef struct result_status {
         transaction_state transaction;
         uint64_t first_request;   /* of a replayed result: key_use.request of its idempotency record; else 0 */
         char session[SESSION_NOTES_BYTES]; /* the session's state after the request; empty: it has no session */
+        uint32_t savepoint_moves; /* of a step: its SAVEPOINT, RELEASE and ROLLBACK TO statements that have succeeded */
         size_t floor_count;       /* of a step */
         id_range generated[ID_FLOORS_MAX]; /* under each floor */
 } result_status;

@@ -65,55 +65,56 @@ size_t cut_run(rq_bytes run, size_t at) {
         return state.open ? begun : run.size;
 }
 
-/* Finds the statement that begins the transaction which the text leaves open. */
-static bool find_beginning(rq_bytes text, rq_bytes *ret_at, rq_bytes *ret_after) {
-        RQ_CLEANUP(cut_state_done) cut_state state = {0};
+static bool has_several_statements(rq_bytes text) {
         sql_walk walk = { .rest = text };
         rq_bytes at, name;
-        for (sql_move move; sql_next_statement(&walk, &at, &move, &name);) {
-                const bool was_open = state.open;
-                pass(&state, move, name);
-                if (state.open && !was_open) {
-                        *ret_at = at;
-                        *ret_after = walk.rest;
-                }
-        }
-        return state.open;
-}
-
-/* Finds the first statement that may end the open transaction, or change which one will. */
-static bool find_ending(rq_bytes text, rq_bytes savepoints, rq_bytes *ret_at, rq_bytes *ret_after) {
-        sql_walk walk = { .rest = text };
-        rq_bytes name;
-        bool is_searched = false, is_hidden = false;
-        for (sql_move move; sql_next_statement(&walk, ret_at, &move, &name);) {
-                *ret_after = walk.rest;
-                if (move == SQL_COMMIT || move == SQL_ROLLBACK)
-                        return true;
-                if (move == SQL_STAYS || move == SQL_BEGIN || savepoints.size == 0)
-                        continue;
-                if (ret_at->data == text.data && sql_is_empty(walk.rest))
-                        return false; /* a search for each single statement would take quadratic time */
-                if (!RQ_TAKE(is_searched, true))
-                        is_hidden = savepoints_hide_oldest(savepoints);
-                if (is_hidden || (move != SQL_ROLLBACK_TO && savepoints_oldest_has_name(savepoints, name)))
-                        return true;
-        }
-        return false;
+        sql_move move;
+        unsigned count = 0;
+        while (count < 2 && sql_next_statement(&walk, &at, &move, &name))
+                count++;
+        return count == 2;
 }
 
 bool cut_text(rq_bytes text, bool open, rq_bytes savepoints, rq_bytes *ret_first, rq_bytes *ret_later) {
-        rq_bytes first, name, cut = {0}, behind = {0};
-        sql_move move;
-        if (!sql_next_statement(&(sql_walk) { .rest = text }, &first, &move, &name) ||
-            !(open ? find_ending(first, savepoints, &cut, &behind) : find_beginning(first, &cut, &behind)))
+        RQ_CLEANUP(cut_state_done) cut_state state = { .open = open };
+        sql_walk walk = { .rest = text };
+        rq_bytes first = {0}, at, name, cut = {0}, behind = {0};
+        /* Copying them for each single statement would take quadratic time. */
+        if (savepoints.size > 0 &&
+            (!has_several_statements(text) || rq_buf_append_bytes(&state.savepoints, savepoints) < 0))
+                return false;
+        for (sql_move move; (!open || state.open) && sql_next_statement(&walk, &at, &move, &name);) {
+                const bool was_open = state.open;
+                pass(&state, move, name);
+                if (first.data == NULL)
+                        first = at;
+                if (state.open == was_open)
+                        continue;
+                cut = at;
+                behind = walk.rest;
+        }
+        if (cut.data == NULL || (!open && !state.open))
                 return false;
         if (cut.data == first.data) { /* that statement alone */
                 sql_walk next = { .rest = behind };
+                sql_move move;
                 if (!sql_next_statement(&next, &cut, &move, &name))
                         return false;
         }
         *ret_first = rq_bytes_of(first.data, first.size - cut.size);
         *ret_later = cut;
         return true;
+}
+
+bool cut_is_at_release(rq_bytes text, rq_bytes savepoints) {
+        RQ_CLEANUP(cut_state_done) cut_state state = { .open = true };
+        sql_walk walk = { .rest = text };
+        rq_bytes at, name;
+        sql_move move = SQL_STAYS;
+        if (savepoints.size == 0 || !has_several_statements(text) ||
+            rq_buf_append_bytes(&state.savepoints, savepoints) < 0)
+                return false;
+        while (state.open && sql_next_statement(&walk, &at, &move, &name))
+                pass(&state, move, name);
+        return !state.open && move == SQL_RELEASE;
 }

@@ -12,8 +12,10 @@
 size_t cut_run(rq_bytes run, size_t at);
 
 /* Cuts a text of several statements where it ends the transaction that is open before it; or, without such a one, where
- * it begins one that it leaves open. That statement comes alone, as do those that the session's savepoints must
- * follow (savepoints.h). false: it can be run as it is. */
+ * it begins one that it leaves open. That statement comes alone. false: it can be run as it is. */
 bool cut_text(rq_bytes text, bool open, rq_bytes savepoints, rq_bytes *ret_first, rq_bytes *ret_later);
+
+/* Whether the text ends the open transaction by releasing the savepoint that began it. */
+bool cut_is_at_release(rq_bytes text, rq_bytes savepoints);
 
 #endif

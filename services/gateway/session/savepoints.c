@@ -62,21 +62,6 @@ bool savepoints_is_oldest(const rq_buf *open, rq_bytes name) {
         return open->size > 0 && means(name, open->data) && find(open, name) == 0;
 }
 
-bool savepoints_oldest_has_name(rq_bytes open, rq_bytes name) { return open.size > 0 && means(name, open.data); }
-
-bool savepoints_hide_oldest(rq_bytes open) {
-        const char *names = (const char *) open.data;
-        for (size_t at = 0; at < open.size; at += strlen(names + at) + 1)
-                if (at > 0 && strcmp(names + at, names) == 0)
-                        return true;
-        return false;
-}
-
-void savepoints_keep_oldest(rq_buf *open) {
-        if (open->size > 0)
-                open->size = strlen((const char *) open->data) + 1;
-}
-
 bool savepoints_end(rq_buf *open, rq_bytes name, bool stays) {
         const size_t at = find(open, name);
         if (at == open->size)

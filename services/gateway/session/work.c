@@ -135,16 +135,29 @@ static session_event outcome_of(const session_work *w, const call_result *done) 
         return failed ? ON_FAILED : ON_OK;
 }
 
-/* Savepoints matter only in a transaction that one of them began: releasing that one commits. */
-static void track_savepoint(session_work *w) {
-        session *s = w->session;
+static void track_savepoint(session_work *w, sql_move move, rq_bytes name) {
+        if (move == SQL_SAVEPOINT)
+                check(w, savepoints_add(&w->session->savepoints, name));
+        else
+                savepoints_end(&w->session->savepoints, name, move == SQL_ROLLBACK_TO);
+}
+
+static bool moves_savepoint(sql_move move) {
+        return move == SQL_SAVEPOINT || move == SQL_RELEASE || move == SQL_ROLLBACK_TO;
+}
+
+/* Savepoints matter only in a transaction that one of them began: releasing that one commits. The store says how many
+ * of a script's savepoint statements have succeeded. */
+static void track_savepoints(session_work *w, const call_result *done, session_event outcome) {
+        const session *s = w->session;
         if (s->savepoints.size == 0 && s->phase != PHASE_STARTING_BY_SAVEPOINT)
                 return;
-        if (w->move == SQL_SAVEPOINT)
-                check(w, savepoints_add(&s->savepoints, w->savepoint));
-        else if ((w->move == SQL_RELEASE || w->move == SQL_ROLLBACK_TO) &&
-                 !savepoints_end(&s->savepoints, w->savepoint, w->move == SQL_ROLLBACK_TO))
-                savepoints_keep_oldest(&s->savepoints); /* it is a script's, and older than any that hides the oldest */
+        uint32_t left = moves_savepoint(w->move) ? outcome == ON_OK : done->fields.savepoint_moves;
+        sql_walk walk = { .rest = w->sql };
+        rq_bytes at, name;
+        for (sql_move move; left > 0 && sql_next_statement(&walk, &at, &move, &name); left -= moves_savepoint(move))
+                if (moves_savepoint(move))
+                        track_savepoint(w, move, name);
 }
 
 /* Whether the failure of a step has cost the transaction, although its code says to resend the request, or that the
@@ -191,8 +204,8 @@ static void complete(session_work *w, const call_result *done) {
                 session_update_state(s, done->fields.session);
         else if (!is_step && done->via_log && (done->status == 504 || done->status == 500))
                 session_lose_counters(s);
-        if (outcome == ON_OK && (w->kind == CALL_BEGIN || w->kind == CALL_RUN))
-                track_savepoint(w);
+        if ((outcome == ON_OK || outcome == ON_FAILED) && (w->kind == CALL_BEGIN || w->kind == CALL_RUN))
+                track_savepoints(w, done, outcome);
         if (is_step) {
                 complete_step(w, done, outcome);
         } else if (w->protocol->awaits_rollback && has_failed_in_own_transaction(done)) {
@@ -390,7 +403,7 @@ static sql_begin_mode supported_mode(const session_work *w, sql_begin_mode mode)
                                                                                                  : mode;
 }
 
-static session_event command_of(const session_work *w, sql_begin_mode mode) {
+static session_event command_of(const session_work *w, rq_bytes savepoint, sql_begin_mode mode) {
         switch (w->move) {
         case SQL_BEGIN:
                 return sql_begins_to_write(mode) ? ON_BEGIN_IMMEDIATE : ON_BEGIN;
@@ -401,7 +414,7 @@ static session_event command_of(const session_work *w, sql_begin_mode mode) {
         case SQL_SAVEPOINT:
                 return ON_SAVEPOINT;
         case SQL_RELEASE:
-                return savepoints_is_oldest(&w->session->savepoints, w->savepoint) ? ON_COMMIT : ON_STATEMENT;
+                return savepoints_is_oldest(&w->session->savepoints, savepoint) ? ON_COMMIT : ON_STATEMENT;
         default:
                 return ON_STATEMENT;
         }
@@ -498,7 +511,6 @@ static bool run_setting(session_work *w, sql_setting setting, sql_setting_act ac
 static void run_planned(session_work *w, const text_plan *plan) {
         const session *s = w->session;
         w->move = plan->move;
-        w->savepoint = plan->savepoint;
         if (run_setting(w, plan->setting, plan->act))
                 return;
         if (plan->is_mistyped) {
@@ -511,32 +523,34 @@ static void run_planned(session_work *w, const text_plan *plan) {
         const call c = { .may_be_read = plan->may_be_read && !needs_pragmas,
                          .writes = w->move == SQL_STAYS && !plan->may_be_read,
                          .mode = supported_mode(w, plan->mode) };
-        dispatch(w, command_of(w, c.mode), c, may_write && !c.may_be_read);
+        dispatch(w, command_of(w, plan->savepoint, c.mode), c, may_write && !c.may_be_read);
 }
 
 /* A text, and the result of scanning it. */
 typedef struct text_scan {
         rq_bytes sql;
-        bool may_cut, needs_cut, is_inside;
+        bool may_cut, is_inside;
         rq_bytes first, rest; /* empty: it is not cut */
+        bool hides_commit;    /* it cannot be cut, and one of its statements is the RELEASE that commits */
         text_plan plan;       /* of the first part */
 } text_scan;
 
 static void scan_text(text_scan *t, rq_bytes sql, rq_bytes savepoints) {
-        const bool is_cut = t->needs_cut && cut_text(sql, t->is_inside, savepoints, &t->first, &t->rest);
+        const bool is_cut = t->may_cut && cut_text(sql, t->is_inside, savepoints, &t->first, &t->rest);
+        t->hides_commit = !t->may_cut && cut_is_at_release(sql, savepoints);
         plan_text(is_cut ? t->first : sql, &t->plan);
 }
 
 static void run_scanned(session_work *w, const text_scan *t) {
-        if (t->rest.size > 0 && !t->may_cut) {
-                session_refuse(w, "this text of several statements could end the transaction that SAVEPOINT has begun: "
-                               "send its SAVEPOINT, RELEASE, COMMIT and ROLLBACK statements separately",
-                               ERROR_SQLITE_ERROR);
+        if (t->hides_commit) { /* the store rejects such a COMMIT, but doesn't know which RELEASE is one */
+                session_refuse(w, "this text of several statements would end the transaction that SAVEPOINT has begun: "
+                               "send its RELEASE separately", ERROR_SQLITE_ERROR);
                 return;
         }
+        w->sql = t->sql;
         if (t->rest.size > 0) {
                 w->sequel = t->is_inside ? SEQUEL_NONE : SEQUEL_TRANSACTION;
-                w->text = t->first;
+                w->text = w->sql = t->first;
                 w->rest = t->rest;
         }
         run_planned(w, &t->plan);
@@ -575,12 +589,10 @@ static bool scan_on_thread(session_work *w, const text_scan *t, rq_bytes savepoi
                                              .scan = scan_copy, .done = on_copy_scanned, .arg = w });
 }
 
-/* The store rejects a COMMIT in a text that cannot be cut, but it doesn't know which RELEASE would commit. */
 static void run(session_work *w, rq_bytes sql, bool may_cut) {
         const rq_bytes savepoints = rq_buf_bytes(&w->session->savepoints);
         const bool is_inside = session_in_transaction(w->session);
-        text_scan t = { .sql = sql, .may_cut = may_cut, .is_inside = is_inside,
-                        .needs_cut = may_cut ? is_inside || is_followed(w) : savepoints.size > 0 };
+        text_scan t = { .sql = sql, .may_cut = may_cut && (is_inside || is_followed(w)), .is_inside = is_inside };
         if (sql.size > SCANNING_LOOP_BYTES_MAX && scan_on_thread(w, &t, savepoints))
                 return;
         scan_text(&t, sql, savepoints);
@@ -588,7 +600,7 @@ static void run(session_work *w, rq_bytes sql, bool may_cut) {
 }
 
 static void begin_statement(session_work *w) {
-        w->text = w->rest = (rq_bytes) {0};
+        w->sql = w->text = w->rest = (rq_bytes) {0};
         w->move = SQL_STAYS;
         w->part = 0;
         w->sequel = w->sequel == SEQUEL_TRANSACTION ? SEQUEL_NONE : w->sequel;

@@ -69,8 +69,8 @@ struct session_work {
         bool no_memory;          /* the protocol sets it, too */
 
         /* Private. */
-        sql_move move;           /* of the current statement */
-        rq_bytes savepoint;      /* that it names */
+        rq_bytes sql;            /* of the current statement, or of the current part of its text */
+        sql_move move;           /* of that */
         rq_bytes text, rest;     /* SQL that replaces put(), and what is left of a text that was cut */
         bool in_call_start, is_scanning;
 };

@@ -76,6 +76,16 @@ static void answer_rows(request_run *r, const statement *st) {
                                                         : sqlite3_errmsg(c->db), true);
 }
 
+static void answer(request_run *r, const statement *st) {
+        if (!is_answered(r, true))
+                json_write_result(r->json, false, 0, 0, 0);
+        else if (r->index != 0 && r->index == r->c->skips_local_index)
+                request_run_answer_problem(r, SQLITE_ERROR, ERROR_NONE, false,
+                                           "the read needs too much memory: send it to /db/query", true);
+        else
+                answer_rows(r, st);
+}
+
 run_next local_read(request_run *r, const statement *st, parameter_cursor *cursor, bool last) {
         char unbound[PARAMETER_PROBLEM_BYTES] = "";
         if (last && !answer_digest_sources(r, st, cursor))
@@ -83,20 +93,14 @@ run_next local_read(request_run *r, const statement *st, parameter_cursor *curso
         r->error = parameters_bind(st->stmt, cursor, r->c->level, unbound);
         if (r->error < 0)
                 return RUN_FAILED;
-        const bool fails = unbound[0] != '\0';
+        const bool fails = unbound[0] != '\0', uses_database = rq_sqlite_uses_database(st->stmt);
         r->is_local_step = st->is_private;
         r->failed |= fails;
         request_run_count(r, fails ? SQLITE_ERROR : SQLITE_DONE, 0, 0);
         if (fails)
                 request_run_answer_problem(r, SQLITE_ERROR, ERROR_NONE, false, unbound, true);
-        else if (r->json == NULL || !last)
-                return RUN_GOES_ON;
-        else if (!is_answered(r, last))
-                json_write_result(r->json, false, 0, 0, 0);
-        else if (r->index != 0 && r->index == r->c->skips_local_index)
-                request_run_answer_problem(r, SQLITE_ERROR, ERROR_NONE, false,
-                                           "the read needs too much memory: send it to /db/query", true);
-        else
-                answer_rows(r, st);
+        else if (r->json != NULL && last)
+                answer(r, st);
+        unit_follow_deferral(r, request_settings_defer_keys(&r->c->settings), !fails && uses_database);
         return run_next_of(r, fails);
 }

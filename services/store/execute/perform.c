@@ -152,14 +152,6 @@ static void step(request_run *r, statement *st, bool show_rows, step_result *ret
         }
 }
 
-/* Outside of a transaction, defer_foreign_keys lasts until a statement uses the database, as in SQLite. Our units begin
- * and end elsewhere than SQLite's transactions would. */
-static void follow_deferral(request_run *r, bool was_deferred, bool has_used_database) {
-        request_settings *s = &r->c->settings;
-        if (was_deferred && !s->has_old_rules && !request_run_in_transaction(r) && r->error >= 0)
-                r->error = request_settings_set(s, SETTING_DEFER_FOREIGN_KEYS, !has_used_database, false);
-}
-
 /* --- transactions of the request's own: BEGIN, SAVEPOINT... ------------------------ */
 
 const char *perform_end_open(request_run *r, bool keep, int *ret_code) {
@@ -207,11 +199,12 @@ static run_next run_control(request_run *r, statement *st, bool last) {
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);
         if (problem == NULL && transaction_stack_moved(&c->open, &move, st->savepoint) < 0)
                 r->error = RQ_ENOMEM;
+        r->savepoint_moves += problem == NULL && st->control >= CONTROL_SAVEPOINT;
         /* To SQLite, libSQL's READONLY is only the name of the transaction. */
         if (problem == NULL && st->control == CONTROL_BEGIN && c->level >= SQL_RULES_0_6)
                 c->open.reads_only = sql_text_has_word(rq_bytes_text(sqlite3_sql(st->stmt)), "readonly");
         statements_release(c->statements, st);
-        follow_deferral(r, request_settings_defer_keys(&c->settings), true);
+        unit_follow_deferral(r, request_settings_defer_keys(&c->settings), true);
         if (r->error < 0 || r->again_alone)
                 return run_next_of(r, true);
         request_run_count(r, code, 0, 0);
@@ -513,7 +506,7 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
         }
         if (r->ended && in_open)
                 lose_open(r);
-        follow_deferral(r, was_deferred, uses_database);
+        unit_follow_deferral(r, was_deferred, uses_database);
         request_run_count(r, result.code, failed ? 0 : result.changes, failed || !result.inserted ? 0 : result.last_id);
         if (!failed)
                 answer_done(r, &result, last);
@@ -551,7 +544,7 @@ run_next perform_vacuum(request_run *r, bool last) {
                 atomic_store_explicit(&r->c->may_take_long, false, memory_order_relaxed);
                 r->error = e < 0 && e != RQ_ECORRUPT ? files_io_may_pass(e) : e;
                 atomic_store(&r->c->schema_index, r->index);
-                follow_deferral(r, request_settings_defer_keys(&r->c->settings), true);
+                unit_follow_deferral(r, request_settings_defer_keys(&r->c->settings), true);
                 if (r->error < 0)
                         return RUN_FAILED;
         }

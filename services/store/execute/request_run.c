@@ -114,11 +114,13 @@ static const char *denial_of_settings(const entry_context *c) {
 }
 
 /* Whether the request must become an entry of the log: only temporary tables may be written here, and this statement
- * writes to the database, or may. st: NULL: SQLite doesn't know the statement. */
+ * writes to the database, or may, or ends a cascade guard. st: NULL: SQLite doesn't know it. */
 static bool stops_for_log(request_run *r, const statement *st) {
         if (!r->only_temporary)
                 return false;
-        r->needs_log = st == NULL || st->control != CONTROL_NONE || (!st->readonly && !st->writes_temporary);
+        r->needs_log = st == NULL || st->control != CONTROL_NONE || (!st->readonly && !st->writes_temporary) ||
+                       (st->setting == SETTING_FOREIGN_KEYS && st->setting_on && r->notes != NULL &&
+                        r->notes->guard != 0);
         r->stopped_at_rows = r->needs_log && st != NULL && st->changes_rows && !st->finds_tables;
         return r->needs_log;
 }
@@ -432,7 +434,7 @@ bool request_run_begin(request_run *r) {
 }
 
 void request_run_step(request_run *r) {
-        r->denials = 0;
+        r->denials = r->savepoint_moves = 0;
         r->local_steps = 0;
         r->failed = r->is_local_step = false;
         if (disallowed(r)) {

@@ -50,6 +50,7 @@ typedef struct request_run {
         bool has_unused_keys_off; /* these three belong to cascade_guard.h: no statement has used the pragma yet; */
         bool ends_guard;          /* one has, or foreign keys were turned on; */
         bool is_pragma_dropped;   /* the pragma was refused in a queued write, whose client sees no errors */
+        uint32_t savepoint_moves; /* of a step: result_status.savepoint_moves */
         uint32_t denials;    /* statements that lacked a privilege; */
         const char *denial;  /* the message of the last one */
         char *first_problem; /* of the group, in RUN_PROBLEM_BYTES; NULL: not asked for */

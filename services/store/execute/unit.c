@@ -57,6 +57,12 @@ void unit_end_settings(request_run *r, bool kept) {
                 r->error = request_settings_end_transaction(&r->c->settings);
 }
 
+void unit_follow_deferral(request_run *r, bool was_deferred, bool has_used_database) {
+        request_settings *s = &r->c->settings;
+        if (was_deferred && !s->has_old_rules && !request_run_in_transaction(r) && r->error >= 0)
+                r->error = request_settings_set(s, SETTING_DEFER_FOREIGN_KEYS, !has_used_database, false);
+}
+
 bool unit_end(request_run *r, bool keep) {
         entry_context *c = r->c;
         if (r->again_alone)

@@ -19,6 +19,9 @@ extern const char unit_end_failed[]; /* for the client */
 void unit_end_settings(request_run *r, bool kept);
 /* After a rollback, gives PRAGMA foreign_keys its earlier value. */
 void unit_revert_keys(request_run *r, keys_choice keys);
+/* After a statement. Outside of a transaction, defer_foreign_keys lasts until one uses the database, as in SQLite.
+ * Units begin and end elsewhere than SQLite's transactions would. */
+void unit_follow_deferral(request_run *r, bool was_deferred, bool has_used_database);
 /* Ends the transaction that SQLite has open, with all that is in it. */
 void unit_roll_back(request_run *r);
 

@@ -636,6 +636,7 @@ result_status open_transaction_status(const open_transaction *t) {
                 return status;
         status = *json_status(t->context.json);
         status.transaction = t->begun ? TX_OPEN : TX_ABORTED;
+        status.savepoint_moves = t->run.savepoint_moves;
         status.floor_count = t->ids.count;
         for (size_t i = 0; i < t->ids.count; i++) /* an upsert or OR IGNORE may not have used its id */
                 status.generated[i] = (id_range) { t->ids.generated[i].first,

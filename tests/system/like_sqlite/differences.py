@@ -49,7 +49,7 @@ REFUSALS = (
     Refusal("Values of one node", r"attempt to write in a transaction that has used a value which may differ", writes_after_local_value),
     Refusal(SCRIPT_WITH_PARAMETERS, r"cannot \w+ - a transaction of several requests is ended by a request of its own",
             lambda model, sql, args: args and words(sql).verb in ("COMMIT", "ROLLBACK") and model.db.in_transaction()),
-    Refusal(SCRIPT_WITH_PARAMETERS, r"this text of several statements could end the transaction that SAVEPOINT has begun",
+    Refusal(SCRIPT_WITH_PARAMETERS, r"this text of several statements would end the transaction that SAVEPOINT has begun",
             lambda model, sql, args: args and model.marks and model.marks[0][0] is not None),
     Refusal(COPIED_NAME, r"no such column: \W?email", copies_name),
 )

@@ -101,6 +101,7 @@ def foreign_keys_and_transactions(c):
         [DEFER + "=ON", ("SELECT x FROM log", "1"), "BEGIN", (ORPHAN, "error"), "ROLLBACK"],
         [DEFER + "=ON", "BEGIN", "COMMIT", (DEFER, "0")],
         ["BEGIN", DEFER + "=ON", "ROLLBACK", (DEFER, "0")],
+        [f"DELETE FROM log; {DEFER}=ON; SELECT * FROM pragma_foreign_keys; SELECT 1", (DEFER, "0")],
     ])
 
 

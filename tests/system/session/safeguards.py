@@ -151,6 +151,7 @@ def a_pragma_that_is_used_leaves_cascades_alone(c):
             "an update": lambda who: on_one_stream(who, OFF, 'WITH n AS (SELECT 8) UPDATE OR FAIL main."NULLING" SET id = 7 WHERE id IN n'),
             "a delete": lambda who: on_one_stream(who, OFF, "DELETE FROM [nulling] WHERE id = 8"),
             "turned on again": lambda who: on_one_stream(who, OFF, OFF, "SELECT 1", ON),
+            "turned on again, with a temporary table": lambda who: on_one_stream(who, OFF, "CREATE TEMP TABLE x(a)", ON),
             "one request": lambda who: who.sql(OFF, *rebuild), "a session URL": at_a_session_url}
     for number, (name, use) in enumerate(ways.items()):
         who = shop(admin, "d%d" % number)

@@ -253,13 +253,8 @@ static void texts_that_are_cut(void **state) {
         check_text(first, "SELECT 1; ");
         assert_true(cut_text(later, true, rq_buf_bytes(&open), &first, &later));
         check_text(later, "SELECT 2");
-        const rq_bytes other = rq_bytes_text("SAVEPOINT b; ROLLBACK TO a; RELEASE b");
-        assert_false(cut_text(other, true, rq_buf_bytes(&open), &first, &later));
-        assert_true(cut_text(rq_bytes_text("SELECT 1; SAVEPOINT [A]"), true, rq_buf_bytes(&open), &first, &later));
-        check_text(later, "SAVEPOINT [A]");
-        assert_int_equal(savepoints_add(&open, rq_bytes_text("[A]")), RQ_OK);
-        assert_true(cut_text(other, true, rq_buf_bytes(&open), &first, &later));
-        check_text(first, "SAVEPOINT b; ");
+        assert_true(cut_is_at_release(rq_bytes_text("SAVEPOINT b; RELEASE [A]; SELECT 1"), rq_buf_bytes(&open)));
+        assert_false(cut_is_at_release(rq_bytes_text("SAVEPOINT a; RELEASE a; END"), rq_buf_bytes(&open)));
         rq_buf_done(&open);
 }
 
