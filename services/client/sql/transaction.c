@@ -136,6 +136,9 @@ void transaction_commit(session *s) {
 void transaction_roll_back(session *s) {
         if (transaction_is_at_node(s))
                 (void) node_sql_run(s, &(node_sql) { .path = for_all, .statements = rq_bytes_text("\"ROLLBACK\"") });
+        else if (s->transaction.waiting.count > 0)
+                session_warning(s, "the statements between BEGIN and ROLLBACK were not run, because the shell sends "
+                                "them only at COMMIT. To try statements, use --branch");
         forget(s);
 }
 

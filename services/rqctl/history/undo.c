@@ -468,6 +468,7 @@ static bool tell_outcome(control *c, const json_value *root, const json_value *p
         if (!is_refused && !as_json)
                 show_count(c, rows, virtual_only, dropped_tables_restorable(dropped) > 0, has_skipped);
         if (left_count > 0 && !as_json) {
+                (void) fflush(c->s.out); /* the summary comes first, also in a pipe */
                 (void) fputs(is_refused ? "These rows cannot be reverted:\n" : "These rows were left unchanged:\n",
                              session_notes(&c->s));
                 table_show(c, "[\"table\",\"row\",\"why\"]", rq_buf_bytes(&left));

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
+#include "base/sql_scan.h"
 #include "client/show/text.h"
 #include "client/sql/transaction.h"
 #include "execute/dump_script.h"
@@ -58,6 +59,27 @@ static void end_once(session *s) {
                 session_end_once(s);
 }
 
+static bool begins_on_same_line(rq_bytes sql) {
+        const size_t at = sql_scan_skip_space(sql, 0);
+        return memchr(sql.data, '\n', at) == NULL;
+}
+
+/* An error in a transaction skips the rest of a typed line, as in sqlite3: that may commit what came before the error.
+ * Returns whether this statement has failed or was skipped. */
+static bool run_in_line(session *s, rq_bytes sql, bool follows_error) {
+        if (follows_error && s->interactive && s->source == NULL && transaction_is_at_node(s) &&
+            begins_on_same_line(sql)) {
+                (void) fputs("Not run:", s->out);
+                echo(s, sql);
+                return true;
+        }
+        const bool had_failed = RQ_TAKE(s->failed, false);
+        statement_run(s, sql);
+        const bool has_failed = s->failed;
+        s->failed |= had_failed;
+        return has_failed;
+}
+
 void input_take(input *in, session *s, rq_bytes lines) {
         size_t start = 0;
         in->line++;
@@ -72,7 +94,7 @@ void input_take(input *in, session *s, rq_bytes lines) {
                 session_error(s, "out of memory");
                 s->stop = true;
         }
-        bool has_run = false;
+        bool has_run = false, has_failed = false;
         while (!s->stop && !s->abandon) {
                 const bool was_open = input_is_open(in);
                 const size_t size = statement_end(&in->scan, rq_bytes_of(in->text.data + start, in->text.size - start));
@@ -83,7 +105,7 @@ void input_take(input *in, session *s, rq_bytes lines) {
                         break;
                 if (s->echo && !has_run)
                         echo(s, rq_buf_bytes(&in->text));
-                statement_run(s, rq_bytes_of(in->text.data + start, size));
+                has_failed = run_in_line(s, rq_bytes_of(in->text.data + start, size), has_failed);
                 has_run = true;
                 start += size;
         }
