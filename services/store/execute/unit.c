@@ -86,6 +86,8 @@ bool unit_end(request_run *r, bool keep) {
         return kept;
 }
 
+int rq_sqlite_fails_on_keys(sqlite3 *db); /* packaging/sqlite/38-deferred-keys.patch */
+
 /* Whether a deferred foreign key is violated now. One unit may not leave a violation: the next unit
  * could heal it, or be blamed for it (hazard 5). SQLite itself would look only at the batch's
  * COMMIT. */
@@ -93,6 +95,8 @@ bool unit_misses_keys(const entry_context *c) {
         int open = 0, high = 0;
         if (!request_settings_enforces_keys(&c->settings))
                 return false;
+        if (!c->settings.has_old_rules) /* a negative count would hide a violation of the next unit */
+                return rq_sqlite_fails_on_keys(c->db) != 0;
         (void) sqlite3_db_status(c->db, SQLITE_DBSTATUS_DEFERRED_FKS, &open, &high, 0);
         return open != 0;
 }

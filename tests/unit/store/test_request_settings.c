@@ -103,6 +103,11 @@ static void test_older_entries_keep_their_outcomes(void **state) {
                 { 1, 0, { .sql = { "EXPLAIN " KEYS "=OFF", "SELECT 1", KEYS } } },
                 { 0, 1, { .sql = { DEFER "=ON", "SELECT 1", DEFER } } },
                 { 0, 0, { .sql = { DEFER "=ON", "SELECT * FROM t", DEFER } } },
+                /* The parent also adopts an old orphan, which made SQLite's count of violations negative. */
+                { 1, 0, { .sql = { "CREATE TABLE c(v REFERENCES t(v) DEFERRABLE INITIALLY DEFERRED)", KEYS "=OFF",
+                                   "INSERT INTO c VALUES(9)", KEYS "=ON",
+                                   "BEGIN; INSERT INTO c VALUES(9); INSERT INTO t VALUES(9); COMMIT", "ROLLBACK",
+                                   "INSERT INTO c VALUES(7)", "SELECT count(*) FROM c WHERE v = 7" } } },
         };
         (void) state;
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
