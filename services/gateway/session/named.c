@@ -390,7 +390,9 @@ rq_err named_suspend_stream(named_lock *lock, session *own) {
         if (!has_own_transaction(lock))
                 return RQ_OK;
         const rq_err r = session_copy_as_lost(own, &n->session);
-        if (r < 0 || !named_in_transaction(n)) {
+        /* The transaction of a failed script is lost, but stands for one that SQLite would have left open. */
+        const bool awaits_rollback = n->session.phase == PHASE_ABORTED && !call_is_step(lock->work->kind);
+        if (r < 0 || (!named_in_transaction(n) && !awaits_rollback)) {
                 end_ownership(n, true);
                 return r;
         }

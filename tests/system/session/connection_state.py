@@ -137,6 +137,18 @@ def a_failed_script_awaits_its_rollback(c):
     c.check("UNIQUE" in error_of(results[0]) and results[1]["is_autocommit"] is False, f"the script's own error, and a transaction: {results}")
 
 
+def a_failed_script_at_a_session_url(c):
+    """Each call of libSQL's JavaScript client has a stream of its own."""
+    who = blog(Caller(ready(c)))
+    url = Caller(who.node, base=session_path(who))
+    socket = Socket(who.node, path=url.base + "/")
+    socket.hello()
+    for route, send in (("HTTP", lambda request: stream(url).send(request, CLOSE)),
+                        ("WebSocket", lambda request: socket.ask(OPEN, request, {"type": "close_stream"})[1:])):
+        results = [hrana(send)(sql) for sql in (FAILING_SCRIPT, "DELETE FROM posts", "ROLLBACK", "SELECT count(*) FROM posts")]
+        c.check(results == ["error", "error", None, "2"], f"{route}: {results}")
+
+
 def savepoints_in_scripts(c):
     kept = ("SELECT count(*) FROM log", "1")
     check_sessions(c, [
@@ -219,7 +231,8 @@ def on_three_nodes_and_after_a_failover(c):
 
 
 TESTS = [state_that_follows_a_read, foreign_keys_and_transactions, foreign_keys_after_a_commit_without_writes, foreign_keys_in_the_batch_of_a_migration,
-         a_failed_script_awaits_its_rollback, savepoints_in_scripts, what_a_commit_checks, on_three_nodes_and_after_a_failover]
+         a_failed_script_awaits_its_rollback, a_failed_script_at_a_session_url, savepoints_in_scripts, what_a_commit_checks,
+         on_three_nodes_and_after_a_failover]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args()))
