@@ -431,15 +431,9 @@ static void refuse_write(db_reader *r) {
         prepare_error(r, refusal->text);
 }
 
-/* Runs one statement of a text. *ret_slot: it has written the text's result. False: the text ends
- * here. */
-static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor, bool answer_rows, bool *ret_slot) {
+/* Binds the values of a statement that a reader may run. False: the text ends with an error. */
+static bool admit(db_reader *r, const statement *st, parameter_cursor *cursor) {
         char problem[PARAMETER_PROBLEM_BYTES];
-        if (st->control != CONTROL_NONE)
-                return run_control(r, st, ret_slot);
-        if (*ret_slot)
-                return true; /* it follows the rows, and nothing of it would be seen */
-        *ret_slot = true;
         if (!st->readonly) {
                 refuse_write(r);
                 return false;
@@ -449,9 +443,12 @@ static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor,
         if (problem[0] != '\0') {
                 note_code(r, SQLITE_ERROR);
                 json_error_result(r->json, problem, true);
-                return false;
         }
+        return problem[0] == '\0';
+}
 
+/* False: it has failed, and its error is the text's result. */
+static bool run_query(db_reader *r, statement *st, bool answer_rows) {
         int code;
         bool begun = false;
         uint64_t start_us = rq_clock_mono_us(), took_us;
@@ -482,12 +479,8 @@ static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor,
                                                  .rights = request_rights(r->query),
                                                  .user = request_user(r->query) },
                               st->stmt);
-        if (code == SQLITE_DONE) {
-                *ret_slot = answer_rows;
-                return true;
-        }
-        if (r->gave_up)
-                return false;
+        if (code == SQLITE_DONE || r->gave_up)
+                return code == SQLITE_DONE;
         note_code(r, r->over != NULL ? SQLITE_TOOBIG : sql_error_refine(code, sqlite3_extended_errcode(r->db)));
         json_note_cause(r->json, error_cause(r, code));
         if (begun)
@@ -508,8 +501,26 @@ static rq_err follow_settings(db_reader *r, const statement *st) {
                                  : request_settings_end_transaction(&r->settings);
 }
 
-/* Runs all statements of a text. The text's result is the rows of the last statement that has some.
- * What follows that one only begins or ends a transaction, or changes a setting. */
+/* Runs one statement of a text. *slot: the text's result has been written. After that, a statement can only change a
+ * setting, begin a transaction or end the open one. False: the text ends here. */
+static bool run_statement(db_reader *r, statement *st, parameter_cursor *cursor, bool answer_rows, bool *slot) {
+        const bool begins = (st->control == CONTROL_BEGIN || st->control == CONTROL_SAVEPOINT) &&
+                            r->query->request_mode && !r->query->as_query;
+        bool goes_on = st->readonly || r->open.open;
+        if (st->control != CONTROL_NONE && (!*slot || r->open.open || begins)) {
+                goes_on = run_control(r, st, slot);
+        } else if (!*slot) {
+                *slot = true;
+                if (!admit(r, st, cursor))
+                        return false;
+                goes_on = run_query(r, st, answer_rows);
+                *slot = answer_rows || !goes_on;
+        }
+        r->gave_up |= follow_settings(r, st) < 0;
+        return goes_on;
+}
+
+/* Runs all statements of a text. The text's result is the rows of the last statement that has some. */
 static rq_err run_text(db_reader *r, const Rq__Statement *in) {
         rq_bytes rest = sql_of(in);
         parameter_cursor cursor = { .parameters = in->parameters, .count = in->n_parameters };
@@ -524,11 +535,10 @@ static rq_err run_text(db_reader *r, const Rq__Statement *in) {
                 return RQ_OK;
         }
         for (size_t i = 0; rest.size > 0 && go_on && !(slot && statements_blank(rest)); i++) {
-                const bool is_skipped = slot && !r->open.open;
                 statement st;
                 rq_bytes sql = rest;
                 rq_err e = statements_prepare(r->statements, sql, &st, &rest);
-                if (e < 0 || (is_skipped && st.problem != NULL))
+                if (e < 0 || (slot && !r->open.open && st.problem != NULL))
                         return e;
                 if (st.problem != NULL && st.code == SQLITE_INTERRUPT) {
                         note_code(r, st.code);
@@ -560,14 +570,8 @@ static rq_err run_text(db_reader *r, const Rq__Statement *in) {
                 }
                 if (st.stmt != NULL) {
                         bool answer_rows = i == rows_at && sqlite3_column_count(st.stmt) > 0;
-                        const bool begins = (st.control == CONTROL_BEGIN || st.control == CONTROL_SAVEPOINT) &&
-                                            r->query->request_mode && !r->query->as_query;
-                        go_on = is_skipped && !begins ? st.readonly
-                                                      : run_statement(r, &st, &cursor, answer_rows, &slot);
-                        e = follow_settings(r, &st);
+                        go_on = run_statement(r, &st, &cursor, answer_rows, &slot);
                         statements_release(r->statements, &st);
-                        if (e < 0)
-                                return e;
                 }
         }
         if (!slot)

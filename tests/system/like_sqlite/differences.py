@@ -28,7 +28,9 @@ NEW_REFUSALS = (COPIED_NAME,)       # intended, although version 0.6 ran the sta
 
 
 def copies_name(model, sql, _args):
-    return '"email" FROM users' in sql and model.db.run('SELECT DISTINCT "email" AS e FROM users')[:2] == (["e"], [["email"]])
+    """Whether SQLite takes one of the selected names for a string."""
+    copy = re.fullmatch(r"INSERT INTO \w+\(.*\) SELECT (.*) FROM (\w+)", sql, re.DOTALL)
+    return copy and any(model.db.run('SELECT DISTINCT "%s" AS e FROM %s' % (name, copy[2]))[:2] == (["e"], [[name]]) for name in re.findall(r'"(\w+)"', copy[1]))
 
 
 def writes_after_local_value(model, sql, _args):
@@ -51,7 +53,7 @@ REFUSALS = (
             lambda model, sql, args: args and words(sql).verb in ("COMMIT", "ROLLBACK") and model.db.in_transaction()),
     Refusal(SCRIPT_WITH_PARAMETERS, r"this text of several statements would end the transaction that SAVEPOINT has begun",
             lambda model, sql, args: args and model.marks and model.marks[0][0] is not None),
-    Refusal(COPIED_NAME, r"no such column: \W?email", copies_name),
+    Refusal(COPIED_NAME, r'no such column: "\w+" in the source of INSERT', copies_name),
 )
 
 

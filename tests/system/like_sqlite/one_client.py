@@ -4,9 +4,10 @@ from contextlib import closing
 from itertools import zip_longest
 
 from like_sqlite.databases import content_difference
-from like_sqlite.differences import NEW_REFUSALS
+from like_sqlite.differences import NEW_REFUSALS, SCRIPT_WITH_PARAMETERS
 from like_sqlite.generator import Request, Session, Text, single, sql_of
 from like_sqlite.model import Model
+from like_sqlite.plain import Error
 from like_sqlite.protocols import KEYS_ON
 from like_sqlite.verdict import Verdict, agree
 from like_sqlite.vocabulary import COUNTERS, ODD_VALUES, SETTINGS
@@ -82,8 +83,10 @@ def from_json(fields):
 def new_refusal(verdict, released):
     """A refusal of a statement that the released version ran, in a session that it got right."""
     if released.difference is None:
+        failed = [text for _, texts, outcomes in released.log for text, outcome in zip(texts, outcomes) if isinstance(outcome, Error)]
         for row, sql in verdict.refused:
             was_misread = words(sql).name == "foreign_keys" and (words(sql).value or "").strip() in ODD_VALUES     # by version 0.6
-            if (row, sql) not in released.refused and row not in NEW_REFUSALS and not was_misread:
+            never_ended = row == SCRIPT_WITH_PARAMETERS and any(sql in text for text in failed)     # that script failed before its end
+            if (row, sql) not in released.refused and row not in NEW_REFUSALS and not was_misread and not never_ended:
                 return sql, "no refusal, as in the released version", "refused: " + row
     return None
