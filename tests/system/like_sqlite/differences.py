@@ -29,7 +29,7 @@ NEW_REFUSALS = (COPIED_NAME,)       # intended, although version 0.6 ran the sta
 
 def copies_name(model, sql, _args):
     """Whether SQLite takes one of the selected names for a string."""
-    copy = re.fullmatch(r"INSERT INTO \w+\(.*\) SELECT (.*) FROM (\w+)", sql, re.DOTALL)
+    copy = re.search(r"INSERT INTO \w+\(.*\) SELECT (.*) FROM (\w+)", sql)
     return copy and any(model.db.run('SELECT DISTINCT "%s" AS e FROM %s' % (name, copy[2]))[:2] == (["e"], [[name]]) for name in re.findall(r'"(\w+)"', copy[1]))
 
 

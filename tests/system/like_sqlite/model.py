@@ -127,7 +127,7 @@ class Model:
             return ANY_RESULT
         if said.name == "defer_foreign_keys":
             # SQLite ends this setting if it happens to have to read the schema again, as after a failed DROP TABLE. So it reads it now.
-            self.db.run("EXPLAIN SELECT * FROM main.sqlite_master, temp.sqlite_master")
+            self.db.read_schema()
         outcome = self.db.run(sql)
         if said.name == "foreign_keys" and said.value is not None:
             on = is_on(said.value)
