@@ -127,7 +127,7 @@ static bool matches(rq_bytes text, const char *pattern) {
 static const char *quote_value(builder *b, const sql_pragma *pragma, rq_buf *literal) {
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
         const rq_bytes value = pragma->value;
-        for (size_t i = 0; i < value.size && b->error >= 0; i += value.data[i] == pragma->value_quote ? 2 : 1)
+        for (size_t i = 0; i < value.size && b->error >= 0; i += value.data[i] == (uint8_t) pragma->value_quote ? 2 : 1)
                 b->error = rq_buf_append(&text, value.data + i, 1);
         return text.size > 0 ? quote(b, rq_buf_bytes(&text), literal) : "";
 }

@@ -262,7 +262,8 @@ static void judge_setting(const request_run *r, const statement *st, rq_bytes re
                                 "PRAGMA foreign_keys=%s can't be done while a row misses the one that it refers to",
                                 value);
         else if ((s->said & 1u << st->setting) == 0 && !r->c->open.in_steps && r->notes == NULL &&
-                 !anything_follows(r, rest) && !(r->no_writes != NULL && st->setting_on)) /* reads don't miss it */
+                 sqlite3_stmt_isexplain(st->stmt) == 0 && !anything_follows(r, rest) &&
+                 !(r->no_writes != NULL && st->setting_on)) /* reads don't miss it */
                 (void) snprintf(problem, RUN_PROBLEM_BYTES,
                                 "PRAGMA %s=%s holds until its request ends: send it in one request with the statements "
                                 "that it is for, or use the parameter 'session'%s",
