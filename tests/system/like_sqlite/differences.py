@@ -15,7 +15,7 @@ FAILED_SCRIPT_HRANA = "Failed script, Hrana"
 FAILED_SCRIPT_HTTP = "Failed script, HTTP API"
 FAILED_STATEMENT = "Failed statement"
 STRAY_END = "End without a transaction"
-COUNTERS = "Counters after schema changes"
+COUNTERS = "Side effects of schema changes"
 IGNORED_PRAGMAS = "Ignored pragmas"
 SCRIPT_WITH_PARAMETERS = "Script with parameters"
 MODELED = (SCRIPT_WITH_PARAMETERS, KEYS_IN_TRANSACTION, FAILED_SCRIPT_HRANA, FAILED_SCRIPT_HTTP, FAILED_STATEMENT, STRAY_END, COUNTERS, IGNORED_PRAGMAS)
@@ -42,7 +42,7 @@ def writes_after_local_value(model, sql, _args):
 Refusal = namedtuple("Refusal", "row message applies")
 REFUSALS = (
     Refusal("Foreign keys with a violation pending", r"PRAGMA foreign_keys=\w+ can't be done while a row misses",
-            lambda model, sql, args: words(sql).name == "foreign_keys" and words(sql).value and model.db.has_violation()),
+            lambda model, sql, args: model.switches_keys(words(sql)) and model.db.has_violation()),
     Refusal("Unavailable pragmas", r"PRAGMA \w+=\w+ is not available",
             lambda model, sql, args: words(sql).name in ALWAYS_OFF and words(sql).value != "OFF"),
     Refusal("Parameter names", r'name "\w+" does not begin with a letter',

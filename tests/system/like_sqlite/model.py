@@ -52,6 +52,9 @@ class Model:
     def in_transaction(self):
         return self.is_aborted or self.db.in_transaction()
 
+    def switches_keys(self, said):
+        return said.name == "foreign_keys" and said.value is not None and is_on(said.value) != self.db.foreign_keys()
+
     def changes(self):
         return self.db.changes() if self.kept_changes is None else self.kept_changes
 
@@ -156,6 +159,9 @@ class Model:
                 self.used.add(d.COUNTERS)
             self.kept_changes = changes
             db.set_rowid(rowid)
+        elif verb == "REINDEX" and not db.in_transaction() and db.run("PRAGMA defer_foreign_keys").rows == [[1]]:
+            self.used.add(d.COUNTERS)
+            db.must("PRAGMA defer_foreign_keys=OFF")
         return ANY_RESULT if verb == "ALTER" and isinstance(outcome, Result) else outcome     # it has the column of its internal check
 
     def _count_without_commit(self, sql):
