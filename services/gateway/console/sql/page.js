@@ -22,6 +22,8 @@ class SqlPage {
     /** @type {Entry[]} */
     this.entries = [];
     this.chosen = 0;
+    /** @type {Entry[]} with a write in progress, which the end of the page would abort */
+    this.saving = [];
     this.list = h("div.tabs", { role: "tablist", "aria-label": "Queries", onkeydown: (/** @type {KeyboardEvent} */ e) => this.key(e) });
     this.place = h("div.text-place");
     this.element = h("div.sql-page", {}, h("div.texts", {}, this.list, h("button.plain", { "aria-label": "New query", title: "New query", onclick: () => this.add("") }, "+")), this.place);
@@ -33,7 +35,7 @@ class SqlPage {
   leave() {
     for (const entry of this.entries) {
       const text = entry.tab?.editor.value ?? entry.text;
-      if (text !== entry.saved) localStorage.setItem(LEFT + entry.key, text);
+      if (text !== entry.saved || this.saving.includes(entry)) localStorage.setItem(LEFT + entry.key, text);
     }
   }
 
@@ -101,6 +103,7 @@ class SqlPage {
   /** Another window may have the same tab: then both texts are kept. @param {Entry} entry */
   async save(entry) {
     if (entry.text === entry.saved) return;
+    this.saving.push(entry);
     await keep("tabs", (store) => {
       const there = store.get(entry.key);
       there.onsuccess = () => {
@@ -110,6 +113,7 @@ class SqlPage {
       };
       return there;
     }).catch(() => {}); // a browser that keeps nothing
+    this.saving.splice(this.saving.indexOf(entry), 1);
   }
 
   /** @param {KeyboardEvent} event */
