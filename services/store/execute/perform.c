@@ -279,7 +279,7 @@ static run_next run_setting(request_run *r, statement *st, rq_bytes rest) {
         char problem[RUN_PROBLEM_BYTES] = "";
         const request_setting setting = st->setting;
         const bool on = st->setting_on, in_transaction = request_run_in_transaction(r),
-                   is_ignored = request_settings_ignore(&c->settings, setting, in_transaction);
+                   is_ignored = request_settings_ignore(&c->settings, setting, st->stmt, in_transaction);
         if (!is_ignored)
                 judge_setting(r, st, rest, problem);
         statements_release(c->statements, st);
@@ -287,7 +287,7 @@ static run_next run_setting(request_run *r, statement *st, rq_bytes rest) {
                 cascade_guard_note_pragma(r, on);
                 r->is_pragma_dropped = problem[0] != '\0';
         }
-        if (problem[0] == '\0') {
+        if (problem[0] == '\0' && !is_ignored) {
                 r->error = request_settings_set(&c->settings, setting, on, in_transaction);
                 statements_forget(c->statements); /* they were prepared without this setting */
         }

@@ -493,6 +493,8 @@ static bool run_query(db_reader *r, statement *st, bool answer_rows) {
 /* Gives the settings what a statement would do to them on the writer. SQLite sees none of the client's transactions
  * here, and ends defer_foreign_keys within them, too. */
 static rq_err follow_settings(db_reader *r, const statement *st) {
+        if (request_settings_ignore(&r->settings, st->setting, st->stmt, in_transaction(r)))
+                return RQ_OK;
         if (st->setting != SETTING_NONE)
                 return request_settings_set(&r->settings, st->setting, st->setting_on, in_transaction(r));
         if (r->settings.said == 0 || !rq_sqlite_uses_database(st->stmt))

@@ -52,8 +52,6 @@ static rq_err set(request_settings *s, request_setting setting, bool on) {
 }
 
 rq_err request_settings_set(request_settings *s, request_setting setting, bool on, bool in_transaction) {
-        if (request_settings_ignore(s, setting, in_transaction))
-                return RQ_OK;
         const rq_err r = set(s, setting, on);
         if (!in_transaction)
                 s->outer_keys = request_settings_keys(s);

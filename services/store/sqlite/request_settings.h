@@ -43,9 +43,12 @@ static inline bool request_settings_defer_keys(const request_settings *s) {
 
 keys_choice request_settings_keys(const request_settings *s);
 
-/* Whether the pragma has no effect: foreign keys that were turned off before a transaction stay off in it. */
-static inline bool request_settings_ignore(const request_settings *s, request_setting setting, bool in_transaction) {
-        return setting == SETTING_FOREIGN_KEYS && in_transaction && s->outer_keys == KEYS_OFF && !s->has_old_rules;
+/* Whether the pragma has no effect, as in SQLite: foreign keys that were turned off before a transaction stay off in
+ * it, and EXPLAIN never switches them there. */
+static inline bool request_settings_ignore(const request_settings *s, request_setting setting, sqlite3_stmt *pragma,
+                                           bool in_transaction) {
+        return setting == SETTING_FOREIGN_KEYS && in_transaction && !s->has_old_rules &&
+               (s->outer_keys == KEYS_OFF || sqlite3_stmt_isexplain(pragma) != 0);
 }
 
 /* After each of the following, the caller forgets its prepared statements if a setting has changed. Errors:

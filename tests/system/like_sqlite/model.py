@@ -134,7 +134,7 @@ class Model:
         outcome = self.db.run(sql)
         if said.name == "foreign_keys" and said.value is not None:
             on = is_on(said.value)
-            if not self.marks or not self.marks[0][2]:
+            if not self.marks or not (self.marks[0][2] or said.explain):
                 if self.db.foreign_keys() != on:
                     self.used.add(d.KEYS_IN_TRANSACTION)
                     self.db.foreign_keys(on)

@@ -101,6 +101,7 @@ static void test_older_entries_keep_their_outcomes(void **state) {
                 { 0, 1, { .sql = { KEYS "=0x1", "SELECT 1", KEYS } } },
                 { 1, 0, { .sql = { KEYS "=-1", "SELECT 1", KEYS } } },
                 { 1, 0, { .sql = { "EXPLAIN " KEYS "=OFF", "SELECT 1", KEYS } } },
+                { 1, 1, { .sql = { "BEGIN", "EXPLAIN " KEYS "=OFF", "COMMIT", KEYS } } },
                 { 0, 1, { .sql = { DEFER "=ON", "SELECT 1", DEFER } } },
                 { 0, 0, { .sql = { DEFER "=ON", "SELECT * FROM t", DEFER } } },
                 /* The parent also adopts an old orphan, which made SQLite's count of violations negative. */
