@@ -685,6 +685,12 @@ static db_read_outcome answer_file(db_reader *r) {
 
 /* --- all in one transaction ------------------------------------------------------ */
 
+/* A write that cannot be prepared fails here, and must end its transaction as it would in the log. */
+static bool has_failed_as_whole(const db_reader *r) {
+        const Rq__Request *q = r->query;
+        return q->transaction && q->request_mode && !q->as_query && json_status(r->json)->error != ERROR_NONE;
+}
+
 static db_read_outcome run_in_snapshot(db_reader *r) {
         if (r->query->kind == RQ__REQUEST__KIND__EXPORT)
                 return answer_file(r);
@@ -695,7 +701,7 @@ static db_read_outcome run_in_snapshot(db_reader *r) {
         if (request_settings_begin_transaction(&r->settings) < 0)
                 return fail(r, "out of memory");
         r->late_problem[0] = '\0';
-        for (size_t i = 0; i < r->query->n_statements && r->over == NULL; i++) {
+        for (size_t i = 0; i < r->query->n_statements && r->over == NULL && !has_failed_as_whole(r); i++) {
                 /* Many small results are sent before the end, too. */
                 const Rq__Statement *text = r->query->statements[i];
                 if ((describe ? stmt_describe(r->statements, sql_of(text), r->json) : run_text(r, text)) < 0 ||

@@ -53,6 +53,8 @@ REFUSALS = (
             lambda model, sql, args: args and words(sql).verb in ("COMMIT", "ROLLBACK") and model.db.in_transaction()),
     Refusal(SCRIPT_WITH_PARAMETERS, r"this text of several statements would end the transaction that SAVEPOINT has begun",
             lambda model, sql, args: args and model.marks and model.marks[0][0] is not None),
+    Refusal(COUNTERS, r"no such (table|column)",
+            lambda model, sql, args: "table_info(saved)" in sql and model.db.can_prepare("DROP VIEW temp.saved") and not model.db.can_prepare("SELECT * FROM saved")),
     Refusal(COPIED_NAME, r'no such column: "\w+" in the source of INSERT', copies_name),
 )
 

@@ -130,7 +130,7 @@ class Model:
             return ANY_RESULT
         if said.name == "defer_foreign_keys":
             # SQLite ends this setting if it happens to have to read the schema again, as after a failed DROP TABLE. So it reads it now.
-            self.db.read_schema()
+            self.db.can_prepare("SELECT * FROM sqlite_master")
         outcome = self.db.run(sql)
         if said.name == "foreign_keys" and said.value is not None:
             on = is_on(said.value)

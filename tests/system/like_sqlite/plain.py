@@ -89,11 +89,11 @@ class Connection:
         if self.lib.sqlite3_exec(self.db, script.encode(), None, None, None) != 0:
             raise ValueError("%s: %s" % (script, self._error()))
 
-    def read_schema(self):
-        """Prepares a statement, and doesn't run it."""
+    def can_prepare(self, sql):
         statement = c_void_p()
-        self.lib.sqlite3_prepare_v2(self.db, b"SELECT * FROM sqlite_master", -1, byref(statement), None)
+        code = self.lib.sqlite3_prepare_v2(self.db, sql.encode(), -1, byref(statement), None)
         self.lib.sqlite3_finalize(statement)
+        return code == 0
 
     def in_transaction(self):
         return not self.lib.sqlite3_get_autocommit(self.db)

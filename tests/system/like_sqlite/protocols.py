@@ -277,12 +277,11 @@ class Http(Protocol):
             return [NESTED]
         model.statement("BEGIN")
         outcomes = []
-        for i, (text, outcome) in enumerate(zip([*call.texts, single("COMMIT")], actual)):
-            if any(isinstance(o, Error) for o in outcomes) and (outcome is None or has_write(call) or i == len(call.texts)):
-                break   # reads alone may continue after an error
+        for text, outcome in zip([*call.texts, single("COMMIT")], actual):
             outcomes.append(model.text(text, outcome, False))
-        if any(isinstance(o, Error) for o in outcomes):
-            model.statement("ROLLBACK")
+            if isinstance(outcomes[-1], Error):
+                model.statement("ROLLBACK")
+                break
         return outcomes
 
     def send(self, call):
@@ -352,6 +351,7 @@ class Tx(Http):
             if None in outcomes:    # the client sends the rest again
                 done = outcomes.index(None)
                 outcomes[done:] = self.send(Call("each", call.texts[done:]))
+                self.is_inside = True
         return outcomes
 
     def step(self, method, target):

@@ -149,6 +149,13 @@ def a_failed_script_at_a_session_url(c):
         c.check(results == ["error", "error", None, "2"], f"{route}: {results}")
 
 
+def a_failed_script_ends_an_atomic_request(c):
+    who = blog(Caller(ready(c)))
+    for path, count_of_results in (("/db/request", 1), ("/db/query", 2)):
+        results = who.json("POST", path + "?transaction", ["WITH x AS (SELECT 1) DELETE FROM nowhere", "SELECT 1"])["results"]
+        c.check(len(results) == count_of_results and "error" in results[0], f"{path}: {results}")
+
+
 def savepoints_in_scripts(c):
     kept = ("SELECT count(*) FROM log", "1")
     check_sessions(c, [
@@ -231,8 +238,8 @@ def on_three_nodes_and_after_a_failover(c):
 
 
 TESTS = [state_that_follows_a_read, foreign_keys_and_transactions, foreign_keys_after_a_commit_without_writes, foreign_keys_in_the_batch_of_a_migration,
-         a_failed_script_awaits_its_rollback, a_failed_script_at_a_session_url, savepoints_in_scripts, what_a_commit_checks,
-         on_three_nodes_and_after_a_failover]
+         a_failed_script_awaits_its_rollback, a_failed_script_at_a_session_url, a_failed_script_ends_an_atomic_request,
+         savepoints_in_scripts, what_a_commit_checks, on_three_nodes_and_after_a_failover]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args()))
