@@ -384,7 +384,7 @@ class Worker:
         node = self.any_node() if self.roams or self.lacking else node
         op.node, op.value = node.node_id, self.place
         try:
-            text = self.connections.text(node, "GET", "/db/changes?once&tables=lst&from=%d" % self.place, normal=(410,))
+            text = self.connections.text(node, "GET", "/db/changes?once&tables=lst&from=%d&timeout=%s" % (self.place, self.connections.timeout), normal=(410,))
         except NoResult as e:
             e.tell(op, FAILED)
             oldest = re.search(r'"oldest": ?(\d+)', e.text)
