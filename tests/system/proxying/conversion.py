@@ -70,7 +70,7 @@ def frame(request: dict[str, Any], **more: Any) -> bytes:
 def bodies_match_a_node(c: Case) -> None:
     def post(front: Any, path: str, body: Any) -> tuple[int, bytes]:
         response = front.client().request("POST", path, body if isinstance(body, bytes) else json.dumps(body))
-        return response.status, re.sub(rb"-0-0-\d", b"-0-0-N", bytes(response.body), count=1)    # a baton numbers its stream
+        return response.status, re.sub(rb"\.0\.0\.\d", b".0.0.N", bytes(response.body), count=1)    # a baton numbers its stream
 
     requests = [execute("SELECT 1"), {"type": "nonsense"}, store(1, "SELECT 2"), store(1, "SELECT 3"), stored(1), CLOSE, execute("SELECT 5")]
     statement = field(1, (ROWS + LONG).encode())
