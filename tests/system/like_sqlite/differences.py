@@ -22,7 +22,8 @@ MODELED = (SCRIPT_WITH_PARAMETERS, KEYS_IN_TRANSACTION, FAILED_SCRIPT_HRANA, FAI
 
 IGNORED = ("temp_store", "synchronous", "busy_timeout", "cache_size", "journal_mode", "optimize")
 ALWAYS_OFF = ("case_sensitive_like", "writable_schema")
-LOCAL_VALUES = re.compile(r"sqlite_version\(|pragma_ignore_check_constraints|pragma_foreign_keys")
+LOCAL_NAMES = ("sqlite_version", "pragma_ignore_check_constraints", "pragma_foreign_keys")
+LOCAL_VALUES = re.compile("|".join(LOCAL_NAMES))
 COPIED_NAME = "Double-quoted name in a rebuild"
 NEW_REFUSALS = (COPIED_NAME,)       # intended, although version 0.6 ran the statement as SQLite does
 
@@ -47,7 +48,8 @@ REFUSALS = (
             lambda model, sql, args: words(sql).name in ALWAYS_OFF and words(sql).value != "OFF"),
     Refusal("Parameter names", r'name "\w+" does not begin with a letter',
             lambda model, sql, args: isinstance(args, dict) and not all(name[1].isalpha() for name in args)),
-    Refusal("Values of one node", r".*is not available in a write: its \w+ may differ between nodes", lambda model, sql, args: LOCAL_VALUES.search(sql)),
+    *(Refusal("Values of one node", r"(function )?%s is not available in a write: its \w+ may differ between nodes" % name,
+              lambda model, sql, args, name=name: name in sql) for name in LOCAL_NAMES),
     Refusal("Values of one node", r"attempt to write in a transaction that has used a value which may differ", writes_after_local_value),
     Refusal(SCRIPT_WITH_PARAMETERS, r"cannot \w+ - a transaction of several requests is ended by a request of its own",
             lambda model, sql, args: args and words(sql).verb in ("COMMIT", "ROLLBACK") and model.db.in_transaction()),
