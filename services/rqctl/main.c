@@ -32,15 +32,26 @@ static int show_help(int count, char **words) {
         return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-static bool agreed(const control *c, const control_task *task, const char *argument) {
+/* Sets c->target, and returns the task's question, or NULL. */
+static const char *find_target(control *c, const control_task *task) {
+        if (!task->changes_database || c->all)
+                return task->question;
+        c->target = target_database_find(&c->s);
+        const bool has_note = c->target.note[0] != '\0',
+                   is_selected = c->s.http.database.name[0] != '\0' || (has_note && !c->target.is_fallback);
+        if (task->question_for_all == NULL || is_selected)
+                return task->question;
+        c->target = (target_database) {0};
+        (void) strcpy(c->target.note, has_note ? " (all databases)" : "");
+        return task->question_for_all;
+}
+
+static bool agreed(const control *c, const control_task *task, const char *form, const char *argument) {
         RQ_CLEANUP(rq_freep) char *question = NULL;
-        if (task->question == NULL || c->all) /* run_all asks its own question */
+        if (form == NULL || c->all) /* run_all asks its own question */
                 return true;
-        if (task->question_for_one != NULL && c->s.http.database.name[0] != '\0')
-                return control_agreed(c, task->name, task->question_for_one);
         if (asprintf(&question, c->databases.with_owner ? "Drop the database %s, and permanently remove the users and "
-                                                          "roles that exist only for it?" : task->question,
-                     argument) < 0)
+                                                          "roles that exist only for it?" : form, argument) < 0)
                 question = NULL;
         return question != NULL && control_agreed(c, task->name, question);
 }
@@ -94,10 +105,12 @@ static int run_task(control *c, const control_task *task, int count, char **word
                 return EXIT_OPTIONS;
         if (c->s.http.database.name[0] != '\0' && (c->all || !task_takes_database(task)))
                 c->s.http.database = (database_choice) {0};
-        if (!agreed(c, task, words[1]) || !open_client(&c->s))
+        if (!open_client(&c->s))
                 return EXIT_FAILURE;
         const control_run run = c->all ? task->run_all : task->run;
-        if (run != NULL)
+        if (!agreed(c, task, find_target(c, task), words[1]) || http_cancelled)
+                c->s.failed = true;
+        else if (run != NULL)
                 run(c, count, words);
         else
                 run_shared_command(c, task, count, words);

@@ -12,7 +12,8 @@ typedef struct control_task {
         control_run run_all;    /* does it with --all, and asks its own question; NULL: there is no such option */
         int least, most;        /* arguments; most < 0: any number */
         const char *question;   /* asked before something is lost: %s is the first argument */
-        const char *question_for_one; /* replaces it if a database was chosen; NULL: the same */
+        const char *question_for_all; /* replaces it if no database is selected: the task then changes all */
+        bool changes_database;  /* its prompt and result name the database, from control.target */
         const char *done;       /* what a command of rqsql leaves unsaid; NULL: nothing */
         const char *no_json;    /* why it has none */
         const char *group;      /* the heading in the help, on the first task of a group */

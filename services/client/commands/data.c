@@ -9,6 +9,7 @@
 #include "io/database_file.h"
 #include "io/new_file.h"
 #include "session/other_databases.h"
+#include "session/target.h"
 #include "show/text.h"
 #include "sql/moments.h"
 #include "sql/node_sql.h"
@@ -234,11 +235,11 @@ static void say_load_result(session *s, http_answer *answer, rq_bytes path, cons
                 (void) printf("rows affected: %.*s\n%s\n", (int) rows->text.size, (const char *) rows->text.data, done);
         else if (error == NULL && rows != NULL && !rq_bytes_equal(path, rq_bytes_text("db/load")))
                 /* The count of an SQL file is only that of its last statement. */
-                (void) fprintf(session_notes(s), "%s %.*s row%s affected.\n", done,
+                (void) fprintf(session_notes(s), "%s %.*s row%s affected.%s\n", done,
                                (int) rows->text.size, (const char *) rows->text.data,
-                               rq_bytes_equal(rows->text, rq_bytes_text("1")) ? "" : "s");
+                               rq_bytes_equal(rows->text, rq_bytes_text("1")) ? "" : "s", target_database_find(s).note);
         else if (error == NULL)
-                (void) fprintf(session_notes(s), "%s\n", done);
+                (void) fprintf(session_notes(s), "%s%s\n", done, target_database_find(s).note);
 }
 
 void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, const char *done) {

@@ -53,13 +53,15 @@ bool user_lacks_permission(session *s, const char *permission, bool of_file) {
 }
 
 /* A node refuses a path that names another database than the host name does. */
-bool is_database_selected(session *s) {
+address_selects ask_what_address_selects(session *s) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        if (s->http.database.name[0] != '\0')
-                return true;
         (void) get(s, "databases/default/v2", &answer, &tree);
-        return answer.status == 400;
+        return answer.status == 400 ? SELECTS_NAMED : answer.status == 0 ? SELECTS_UNKNOWN : SELECTS_NOTHING;
+}
+
+bool is_database_selected(session *s) {
+        return s->http.database.name[0] != '\0' || ask_what_address_selects(s) == SELECTS_NAMED;
 }
 
 /* rqlite, rq 0.3 and a proxy for one database have no list. */
@@ -67,18 +69,20 @@ const json_value *list_databases(session *s, http_answer *answer, answer_tree *t
         return user_lacks_permission(s, "query", true) ? NULL : get(s, "databases?level=none", answer, tree);
 }
 
-bool list_other_databases(session *s, name_list *others) {
+bool list_named_databases(session *s, name_list *named) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        if (is_database_selected(s))
-                return true;
         const json_value *live = json_member(list_databases(s, &answer, &tree), "databases");
         for (const json_value *d = live != NULL ? live->first : NULL; d != NULL; d = d->next) {
                 const json_value *name = json_member(d, "name");
                 if (name != NULL && !is(name, "default"))
-                        name_list_add(others, name->text);
+                        name_list_add(named, name->text);
         }
         return answer.status != 0 && answer.status != 401 && answer.status < 500;
+}
+
+bool list_other_databases(session *s, name_list *others) {
+        return is_database_selected(s) || list_named_databases(s, others);
 }
 
 void warn_of_other_databases(session *s) {

@@ -20,13 +20,21 @@ name_list switches_in(const json_value *object);
  * of_file: only a user of the -auth file needs it. */
 bool user_lacks_permission(session *s, const char *permission, bool of_file);
 
+typedef enum address_selects { SELECTS_NOTHING, SELECTS_NAMED, SELECTS_UNKNOWN /* no response */ } address_selects;
+
+/* Asks whether the host name or a proxy selects a named database. */
+address_selects ask_what_address_selects(session *s);
+
 /* Whether --database, the base URL, the host name or a proxy selects a database. May ask the node. */
 bool is_database_selected(session *s);
 
 /* The document of GET /databases, which lives as long as answer and tree. NULL, without a message: not available. */
 const json_value *list_databases(session *s, http_answer *answer, answer_tree *tree);
 
-/* Adds the named databases, unless a database is selected. False: there may be some that could not be listed. */
+/* Adds the named databases. False: there may be some that could not be listed. */
+bool list_named_databases(session *s, name_list *named);
+
+/* The same, but adds none if a database is selected. */
 bool list_other_databases(session *s, name_list *others);
 
 /* After a backup or dump for which no database was chosen: warns if the cluster has named databases. */

@@ -259,6 +259,8 @@ static void show(control *c, const rq_buf *rows) {
                    "[\"workload\",\"connections\",\"requests/s\",\"rows/s\",\"p50 ms\",\"p90 ms\",\"p99 ms\","
                    "\"p99.9 ms\",\"max ms\",\"errors\"]",
                    rq_buf_bytes(rows));
+        if (c->target.note[0] != '\0' && c->s.style.form != ROWS_JSON)
+                control_done(c, "Measured with the scratch table rqctl_bench.");
 }
 
 static void measure(control *c, workload kind, rq_buf *rows) {

@@ -163,6 +163,15 @@ static bool accepts_problems(control *c, const report *r) {
         return false;
 }
 
+static void show_switch_json(control *c, const report *switched, const report *check) {
+        RQ_CLEANUP(rq_buf_done) rq_buf object = {0};
+        if (rq_buf_printf(&object, "{\"done\":true,\"index\":%" PRIu64 ",\"check\":%.*s}", number_of(switched, "index"),
+                          (int) check->json.size - 1, (const char *) check->json.data) < 0)
+                session_error(&c->s, "out of memory");
+        else
+                control_put_json(c, rq_buf_bytes(&object));
+}
+
 /* Clients may write violations between the check and the switch, so the check is repeated if anything was written
  * then. The switch itself reads no rows: on a large database that would block all writes. */
 void control_foreign_keys_on(control *c, int count, char **words) {
@@ -173,7 +182,7 @@ void control_foreign_keys_on(control *c, int count, char **words) {
             !ask(c, "PUT", PATH, &switched))
                 return;
         if (!wants_json(c)) {
-                (void) fputs("Foreign keys are enforced on all nodes.\n", c->s.out);
+                control_done(c, "Foreign keys are enforced on all nodes.");
                 (void) fflush(c->s.out);
         }
         const bool is_current = number_of(&switched, "index") == number_of(&before, "index") + 1;
@@ -186,9 +195,7 @@ void control_foreign_keys_on(control *c, int count, char **words) {
         const bool has_grown = number_of(last, "violations") > number_of(&before, "violations") ||
                                number_of(last, "malformed_tables_count") > number_of(&before, "malformed_tables_count");
         if (wants_json(c))
-                (void) fprintf(c->s.out, "{\"done\":true,\"index\":%" PRIu64 ",\"check\":%.*s}\n",
-                               number_of(&switched, "index"), (int) last->json.size - 1,
-                               (const char *) last->json.data);
+                show_switch_json(c, &switched, last);
         else if (has_grown || is_enforced(&before))
                 show_problems(c, last);
         if (has_grown)

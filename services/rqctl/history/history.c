@@ -1,6 +1,5 @@
 /* Whether the nodes keep their past, and having them forget it. */
 #include "base/cleanup.h"
-#include "client/session/other_databases.h"
 #include "history/tasks.h"
 #include "result_outline.h"
 #include "task/documents.h"
@@ -17,26 +16,18 @@ static bool ask(control *c, const char *method, const char *path, const char *bo
         return !c->s.failed;
 }
 
-/* Without --database, only the default database is switched. */
-static const char *note_on_others(control *c) {
-        name_list others = {0};
-        return list_other_databases(&c->s, &others) && others.count > 0
-                       ? " This applies only to the default database: for another one, pass --database NAME."
-                       : "";
-}
-
 void control_history_on(control *c, int count, char **words) {
         (void) count;
         (void) words;
         if (ask(c, "PUT", "db/history", ""))
-                control_done(c, "History is on for all nodes.%s", note_on_others(c));
+                control_done(c, "History is on for all nodes.");
 }
 
 void control_history_off(control *c, int count, char **words) {
         (void) count;
         (void) words;
         if (ask(c, "DELETE", "db/history", ""))
-                control_done(c, "History is off, and has been deleted.%s", note_on_others(c));
+                control_done(c, "History is off, and has been deleted.");
 }
 
 /* Only the chosen database, if there is one. The list is 404 on a node of an older version. */

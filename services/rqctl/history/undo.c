@@ -445,12 +445,11 @@ static size_t collect_left(const control *c, const json_value *result, rq_buf *r
 
 static void show_count(control *c, unsigned long long rows, bool virtual_only, bool has_restored, bool has_skipped) {
         if (rows > 0)
-                (void) fprintf(c->s.out, "%llu row change%s %s undone.\n", rows, rows == 1 ? "" : "s",
-                               rows == 1 ? "was" : "were");
+                control_done(c, "%llu row change%s undone.", rows, rows == 1 ? " was" : "s were");
         else if (virtual_only)
-                (void) fputs("Changes of virtual tables were undone.\n", c->s.out);
+                control_done(c, "Changes of virtual tables were undone.");
         else if (!has_restored)
-                (void) fputs(has_skipped ? "No row was reverted.\n" : "There was nothing to undo.\n", c->s.out);
+                control_done(c, "%s", has_skipped ? "No row was reverted." : "There was nothing to undo.");
 }
 
 /* False: the undo was refused. */
@@ -596,7 +595,7 @@ void control_undo(control *c, int count, char **words) {
         (void) snprintf(to, sizeof to, "%llu", number_of(root, "to"));
         const bool has_response = ask(c, "POST", from, to, &answer);
         if (has_response && as_json)
-                (void) fprintf(c->s.out, "%.*s\n", (int) answer.body.size, (const char *) answer.body.data);
+                control_put_json(c, rq_buf_bytes(&answer.body));
         const json_value *outcome = has_response ? read_answer(c, &answer, &tree) : NULL;
         if ((outcome == NULL || !tell_outcome(c, outcome, root, &dropped, as_json)) &&
             dropped_tables_restorable(&dropped) > 0)

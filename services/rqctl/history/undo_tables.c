@@ -271,7 +271,7 @@ bool dropped_tables_load(control *c, const dropped_tables *all) {
                                 continue;
                         (void) fputs("The table ", session_notes(&c->s));
                         text_put_shown(session_notes(&c->s), rq_bytes_text(d->v[i].name), false);
-                        (void) fputs(" is back.\n", session_notes(&c->s));
+                        (void) fprintf(session_notes(&c->s), " is back.%s\n", c->target.note);
                 }
         }
         return true;

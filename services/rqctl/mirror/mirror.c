@@ -237,9 +237,11 @@ static result compare(mirror *m) {
 
 static void tell(mirror *m) {
         control *c = m->c;
+        char object[96];
+        (void) snprintf(object, sizeof object, "{\"index\":%llu,\"pages\":%u,\"changed\":%u}",
+                        (unsigned long long) m->answer.index, m->pages, m->changed);
         if (c->s.style.form == ROWS_JSON)
-                (void) fprintf(c->s.out, "{\"index\":%llu,\"pages\":%u,\"changed\":%u}\n",
-                               (unsigned long long) m->answer.index, m->pages, m->changed);
+                control_put_json(c, rq_bytes_text(object));
         else
                 control_done(c, "%s is equal to the database at index %llu: %u of %u pages were new.", m->path,
                              (unsigned long long) m->answer.index, m->changed, m->pages);

@@ -13,11 +13,22 @@ void control_done(control *c, const char *format, ...) {
         if (vasprintf(&text, format, args) < 0)
                 text = NULL;
         va_end(args);
-        if (c->s.style.form == ROWS_JSON)
-                (void) fputs("{\"done\":true}", c->s.out);
-        else if (text != NULL)
-                text_put_shown(c->s.out, rq_bytes_text(text), false);
-        (void) fputc('\n', c->s.out);
+        if (c->s.style.form == ROWS_JSON) {
+                control_put_json(c, rq_bytes_text("{\"done\":true}"));
+                return;
+        }
+        text_put_shown(c->s.out, rq_bytes_text(text ?: ""), false);
+        (void) fprintf(c->s.out, "%s\n", c->target.note);
+}
+
+void control_put_json(const control *c, rq_bytes object) {
+        const char *name = c->target.database.name;
+        const uint8_t *end = name[0] != '\0' && object.size > 0 ? memrchr(object.data, '}', object.size) : NULL;
+        if (end != NULL)
+                (void) fprintf(c->s.out, "%.*s,\"database\":\"%s\"}\n", (int) (end - object.data),
+                               (const char *) object.data, name);
+        else
+                (void) fprintf(c->s.out, "%.*s\n", (int) object.size, (const char *) object.data);
 }
 
 bool control_agreed(const control *c, const char *task, const char *question) {
@@ -30,8 +41,9 @@ bool control_agreed(const control *c, const char *task, const char *question) {
                 return false;
         }
         (void) fflush(stdout);
-        if (c->s.http.database.name[0] != '\0')
-                (void) fprintf(stderr, "Database %s: ", c->s.http.database.name);
+        const char *name = c->target.database.name[0] != '\0' ? c->target.database.name : c->s.http.database.name;
+        if (name[0] != '\0')
+                (void) fprintf(stderr, "Database %s: ", name);
         (void) fprintf(stderr, "%s [y/N] ", question);
         return fgets(answer, sizeof answer, stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
 }

@@ -6,6 +6,7 @@
 #include "client/core/answer_tree.h"
 #include "client/fleet/fleet.h"
 #include "client/session/session.h"
+#include "client/session/target.h"
 
 /* Of bench. */
 typedef struct bench_options {
@@ -48,6 +49,7 @@ typedef struct migrate_options {
 
 typedef struct control {
         session s;              /* the node that is asked, and how results look */
+        target_database target; /* empty unless the task's row has changes_database */
         bool yes;               /* --yes: nobody is asked whether to go on */
         bool watch;             /* --watch */
         bool help;              /* --help */
@@ -75,8 +77,11 @@ typedef struct control {
  */
 typedef void (*control_run)(control *c, int count, char **words);
 
-/* Says what was done; for scripts as JSON: {"done":true}. */
+/* Says what was done, and in which database (c->target); for scripts as JSON: {"done":true}. */
 void control_done(control *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Prints a JSON object that has members as one line, and adds "database" if c->target has a name. */
+void control_put_json(const control *c, rq_bytes object);
 
 /* Asks for a yes on the terminal, unless --yes was given. task: its name. False: it isn't to be done. */
 bool control_agreed(const control *c, const char *task, const char *question);

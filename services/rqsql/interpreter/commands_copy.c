@@ -6,6 +6,7 @@
 #include "client/commands/data.h"
 #include "client/io/new_file.h"
 #include "client/show/value.h"
+#include "client/session/target.h"
 #include "client/sql/node_sql.h"
 #include "client/sql/transaction.h"
 #include "core/copy_rows.h"
@@ -199,8 +200,8 @@ static void say_loaded(session *s, http_answer *answer) {
         if (error != NULL)
                 session_error(s, "%.*s", (int) error->text.size, (const char *) error->text.data);
         else
-                (void) fprintf(session_notes(s), "COPY %.*s\n", rows != NULL ? (int) rows->text.size : 1,
-                               rows != NULL ? (const char *) rows->text.data : "0");
+                (void) fprintf(session_notes(s), "COPY %.*s%s\n", rows != NULL ? (int) rows->text.size : 1,
+                               rows != NULL ? (const char *) rows->text.data : "0", target_database_find(s).note);
 }
 
 static rq_err put_path(rq_buf *path, const copy_line *line) {

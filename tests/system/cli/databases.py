@@ -3,15 +3,18 @@
 
 import json
 import os
+import pty
 import re
 import socket
 import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import rqproxy
 from http_api.base_urls import READ, WRITE, Base, create, started
 
 COUNT = "SELECT count(*) FROM t"
@@ -22,16 +25,25 @@ class Tools:
         self.c, self.node = c, node
         self.url = "http://" + node.address()
 
-    def run(self, program, *words, script="", host=None, env=None):
+    def run(self, program, *words, script="", host=None, env=None, stdin=None):
         """Returns the exit status, and both streams."""
         done = subprocess.run([os.path.join(os.path.dirname(os.path.abspath(self.c.args.rqd)), program), *words], input=script, capture_output=True, text=True,
-                              timeout=300, check=False, cwd=self.node.work_dir, env={**os.environ, "RQLITE_HOST": host or self.url, **(env or {})})
+                              stdin=stdin, timeout=300, check=False, cwd=self.node.work_dir, env={**os.environ, "RQLITE_HOST": host or self.url, **(env or {})})
         return done.returncode, done.stdout + done.stderr
 
     def expect(self, status, text, *words, **options):
         found = self.run(*words, **options)
         self.c.check(found[0] == status and text in found[1], "%s: %s" % (" ".join(words), found))
         return found[1]
+
+    def prompt(self, *words, **options):
+        """Returns what rqctl asks at a terminal, and declines."""
+        keyboard, terminal = pty.openpty()
+        os.write(keyboard, b"n\n")
+        said = self.expect(1, "[y/N]", "rqctl", *words, script=None, stdin=terminal, **options)
+        os.close(keyboard)
+        os.close(terminal)
+        return said
 
     def owner(self, name):
         with closing(sqlite3.connect(os.path.join(self.node.work_dir, name))) as db:
@@ -108,10 +120,46 @@ def commands_follow_the_database(c):
         t.expect(2, "takes neither --database", *ctl, *words)
         t.expect(2, "takes neither --database", "rqctl", "--yes", "-H", t.url + "/databases/shop/", *words)
     c.check((root.state(), other.state()) == before, "another database was changed")
-    t.expect(0, "only to the default database", "rqctl", "history", "off", "--yes")
+    t.expect(0, "(database: default; for another one, pass --database NAME)", "rqctl", "history", "off", "--yes")
     shown = t.run("rqctl", "status", host=t.url + "/databases/shop")[1]
     c.check("Named databases: 2," in shown and "not enforced in the default database" in shown, "status: %s" % shown)
     t.expect(0, '"named_databases":2', "rqctl", "status", "--json")
+
+
+def changes_name_the_database(c):
+    t = Tools(c, started(c))
+    t.expect(0, "", "rqctl", "backup", "copy.db")
+    Path(t.node.work_dir, "rows.csv").write_text("id\n1\n")
+
+    def expect_name(name, *options, host=None):
+        """name: None if the output must not have one."""
+        def expect(program, *words):
+            said = t.expect(0, "", program, *options, *words, host=host)
+            c.check(f"(database: {name}" in said if name else "(database" not in said, f"{options} {words}: {said}")
+        for command in ("load copy.db", "foreign-keys on", "foreign-keys off", "history off", "history on", "mirror m.db --once --replace"):
+            expect("rqctl", "--yes", *command.split())
+        for command in (".restore copy.db", ".import rows.csv r", r"\copy r from rows.csv csv header"):
+            expect("rqsql", "-e", command)
+        index = str(Base(t.node, *["shop"] * (name == "shop")).execute(WRITE, params="raft_index")["raft_index"])
+        for command in ("load copy.db", "foreign-keys off", "history off", "undo " + index):
+            said = t.prompt(*options, *command.split(), host=host)
+            c.check(f"Database {name}: " in said if name else "Database " not in said, f"{options} {command}: {said}")
+        expect("rqctl", "--yes", "undo", index)
+        for command in ("foreign-keys on", "history on", "undo " + index):
+            result = json.loads(t.expect(0, "", "rqctl", *options, "--json", "--yes", *command.split(), host=host))
+            c.check(result.get("database") == name, f"{options} {command}: {result}")
+
+    expect_name(None)
+    create(t.node, "shop")
+    bound = rqproxy.started(c, [t.node], "-database", "shop").url
+    expect_name("default")
+    expect_name("shop", "--database", "shop")
+    expect_name("shop", host=bound)
+    t.expect(0, "(database: default;", "rqctl", "bench", "insert", "--seconds", "1", "--rate", "20", "--connections", "1")
+    t.expect(0, "(database: default)", "rqctl", "--database", "default", "history", "on")
+    c.check(t.prompt("history", "forget").startswith("Delete the history and change stream of all databases"), "forget without a database")
+    c.check(t.prompt("history", "forget", host=bound).startswith("Database shop: Delete its history"), "forget through a proxy for one")
+    t.expect(0, "(all databases)", "rqctl", "history", "forget", "--yes")
 
 
 def ways_to_name_it(c):
@@ -143,7 +191,7 @@ def use_in_the_shell(c):
     c.check([root.values(COUNT), shop.values(COUNT)] == [[1], [2]], "a script continued after a failed .use")
 
 
-TESTS = [lifecycle, commands_follow_the_database, ways_to_name_it, use_in_the_shell]
+TESTS = [lifecycle, commands_follow_the_database, changes_name_the_database, ways_to_name_it, use_in_the_shell]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -7,6 +7,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import guide_form
+import rqproxy
 from cli.databases import COUNT, Tools
 from cluster_nodes import ask
 from http_api.base_urls import READ, WRITE, Base
@@ -39,7 +40,9 @@ def tasks_of_an_owner(c):
     expect(0, "", "rqctl", "mirror", "mirror.db", "--once")
     c.check([t.owner("copy.db"), t.owner("mirror.db")] == [own.secret] * 2, "a backup and a mirror")
     own.execute(WRITE)
-    expect(0, "", "rqctl", "load", "copy.db", "--yes")
+    expect(0, f"(database: {own.name})", "rqctl", "load", "copy.db", "--yes")
+    bound = rqproxy.started(c, [t.node], "-database", own.name).url
+    t.expect(0, f"(database: {own.name})", "rqctl", "load", "copy.db", "--yes", host=bound, env=guide_form.owner(t.node))
     c.check(own.values(COUNT) == [0], "a load")
     for state in ("off", "on"):
         expect(0, "", "rqctl", "foreign-keys", state, "--yes")
