@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/sqlite_file.h"
 #include "base/whole_io.h"
 #include "full/archive_file.h"
 #include "gzip/gzip.h"
@@ -17,7 +18,7 @@ static void gzip_freep(gzip **g) { *g = gzip_free(*g); }
 rq_err output_check_absent(const char *to, rq_buf *problem) {
         struct stat st;
         if (lstat(to, &st) != 0)
-                return RQ_OK;
+                return sqlite_file_check_replaceable(to, problem);
         return rq_buf_printf(problem, "%s already exists: choose another name, or delete it", to) < 0 ? RQ_ENOMEM
                                                                                                       : RQ_EEXIST;
 }

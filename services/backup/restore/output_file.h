@@ -4,7 +4,7 @@
 
 #include "restore/options.h"
 
-/* Errors, with a sentence: RQ_EEXIST. */
+/* Checks that neither the file nor a WAL or journal of that name is in the way. Errors, with a sentence: RQ_EEXIST. */
 rq_err output_check_absent(const char *to, rq_buf *problem);
 
 /* Renames the file `part` to o->to, or deletes it on an error. An archive is gzipped if the name ends in .gz or .tgz.

@@ -1,12 +1,13 @@
 #include "commands/data.h"
 
+#include <stdlib.h>
 #include <strings.h>
 #include <sys/stat.h>
 
 #include "base/cleanup.h"
+#include "base/sqlite_file.h"
 #include "core/answer_tree.h"
 #include "core/first_line.h"
-#include "io/database_file.h"
 #include "io/new_file.h"
 #include "session/other_databases.h"
 #include "session/target.h"
@@ -20,12 +21,29 @@ static void filep_close(FILE **file) {
                 (void) fclose(*file);
 }
 
+bool backup_may_replace(session *s, const char *name) {
+        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
+        const rq_err r = sqlite_file_check_replaceable(name, &problem);
+        if (r < 0)
+                session_error(s, "%s", r == RQ_EEXIST ? (const char *) problem.data : rq_err_text(r));
+        return r >= 0;
+}
+
+/* The same for the output, which may be redirected to a file. */
+static bool may_write_output(session *s) {
+        char link[32], name[PATH_MAX];
+        (void) snprintf(link, sizeof link, "/proc/self/fd/%d", fileno(s->out));
+        return realpath(link, name) == NULL || backup_may_replace(s, name);
+}
+
 /* Saves an answer as a file. Returns whether the file is there, complete and not damaged. */
 static bool save(session *s, rq_bytes path, const char *name, bool is_sql) {
         RQ_CLEANUP(rq_buf_done) rq_buf finding = {0};
         char other_name[PATH_MAX];
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         new_file f;
+        if (!is_sql && !backup_may_replace(s, name))
+                return false;
         if (!new_file_open(&f, name)) {
                 session_error(s, "%s: %s", name, strerror(errno));
                 return false;
@@ -43,14 +61,15 @@ static bool save(session *s, rq_bytes path, const char *name, bool is_sql) {
                                 s->is_damaged(f.part, &finding);
         if (is_damaged)
                 new_file_spare_old(&f, other_name);
-        if (!new_file_close(&f, came))
+        const bool is_kept = came && (is_sql || backup_may_replace(s, f.name)); /* again: a download can take hours */
+        if (!new_file_close(&f, is_kept))
                 session_error(s, "%s: %s", name, strerror(errno));
-        else if (is_damaged)
+        else if (is_damaged && is_kept)
                 session_error(s, "the node's database is damaged, and so is its copy %s. Repeat the backup on another "
                               "node, or load an earlier one. SQLite reports: %.*s", f.name, (int) finding.size,
                               finding.size > 0 ? (const char *) finding.data : "");
         else
-                return came;
+                return is_kept;
         return false;
 }
 
@@ -73,7 +92,7 @@ static bool dump_here(session *s, rq_bytes path) {
 /* name: NULL for the output. */
 static bool copy_to(session *s, rq_bytes path, const char *name, bool is_sql) {
         if (name == NULL)
-                return dump_here(s, path);
+                return (is_sql || may_write_output(s)) && dump_here(s, path);
         if (!save(s, path, name, is_sql))
                 return false;
         (void) fprintf(session_notes(s), "%s file written successfully\n", is_sql ? "SQL text" : "backup");
@@ -175,7 +194,7 @@ static void say_left_out(const char *name, const json_value *rows) {
 }
 
 bool load_file_is_whole(session *s, const char *name) {
-        const char *lacks = database_file_lacks(name);
+        const char *lacks = sqlite_file_lacks(name);
         if (lacks == NULL)
                 return true;
         session_error(s,

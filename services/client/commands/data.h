@@ -10,6 +10,8 @@ void command_dump(session *s, int count, char **words);
 void command_restore(session *s, int count, char **words);
 void command_boot(session *s, int count, char **words);
 bool node_can_import(session *s);
+/* Refuses a name whose WAL or journal SQLite would apply to a new file. False after a message. */
+bool backup_may_replace(session *s, const char *name);
 /* Refuses a SQLite file whose WAL or journal has part of its database. False after a message. */
 bool load_file_is_whole(session *s, const char *name);
 /* Sends a file to path of the node, without its first rows (skip), and shows the answer. */

@@ -5,6 +5,7 @@
 #include "archive/scan.h"
 #include "archive/tasks.h"
 #include "base/cleanup.h"
+#include "client/commands/data.h"
 #include "client/io/new_file.h"
 #include "client/io/progress.h"
 #include "client/session/other_databases.h"
@@ -118,6 +119,8 @@ static void report(control *c, const archive *a, const char *name) {
 static void save(control *c, download *d, const char *name) {
         char other_name[PATH_MAX];
         new_file f;
+        if (!backup_may_replace(&c->s, name))
+                return;
         if (!new_file_open(&f, name)) {
                 session_error(&c->s, "%s: %s", name, strerror(errno));
                 return;

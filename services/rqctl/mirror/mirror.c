@@ -11,6 +11,7 @@
 
 #include "base/checksum.h"
 #include "base/cleanup.h"
+#include "base/sqlite_file.h"
 #include "mirror/mirror_state.h"
 #include "mirror/page_file.h"
 #include "mirror/tasks.h"
@@ -185,9 +186,19 @@ static result complete(mirror *m) {
 
 /* --- all pages ---------------------------------------------------------------------------- */
 
-static bool is_foreign(const mirror *m) {
+/* A mirror's own WAL holds only copies, so it may be deleted. The files of any other database are kept. */
+static rq_err check_unused(mirror *m) {
+        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         struct stat st;
-        return m->state.database[0] == '\0' && stat(m->path, &st) == 0 && st.st_size > 0;
+        if (m->state.database[0] != '\0' || m->c->replace)
+                return RQ_OK;
+        if (stat(m->path, &st) == 0 && st.st_size > 0)
+                return refuse(m, "the file is not a mirror created by rqctl: --replace overwrites it");
+        const rq_err r = sqlite_file_check_replaceable(m->path, &problem);
+        if (r < 0)
+                (void) snprintf(m->problem, sizeof m->problem, "%s",
+                                r == RQ_EEXIST ? (const char *) problem.data : rq_err_text(r));
+        return r;
 }
 
 /* Whether the node would answer, before all of the file is read. No node knows these notes, so it says COMPARE. */
@@ -205,10 +216,8 @@ static result compare(mirror *m) {
         uint8_t head[PAGE_FOLLOW_BYTES];
         page_question q = {0};
         m->follows = false;
-        if (is_foreign(m) && !m->c->replace) {
-                (void) refuse(m, "the file is not a mirror created by rqctl: --replace overwrites it");
+        if (check_unused(m) < 0)
                 return FAILED;
-        }
         /* The new connection comes before the old one goes, so that the files beside it stay. */
         if (m->file != NULL)
                 page_file_undo(m->file);

@@ -5,16 +5,19 @@ import json
 import os
 import pty
 import re
+import shutil
 import socket
 import sqlite3
 import subprocess
 import sys
+import tempfile
 from contextlib import closing
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import rqproxy
+from cluster_nodes import wait_for
 from http_api.base_urls import READ, WRITE, Base, create, started
 
 COUNT = "SELECT count(*) FROM t"
@@ -162,6 +165,38 @@ def changes_name_the_database(c):
     t.expect(0, "(all databases)", "rqctl", "history", "forget", "--yes")
 
 
+def files_next_to_a_wal(c):
+    store = Path(tempfile.mkdtemp(dir=c.args.dir))
+    config = store / "backup.json"
+    config.write_text(json.dumps({"type": "file", "interval": "1s", "sub": {"dir": str(store), "name": "auto.db"}}))
+    t = Tools(c, started(c, "-auto-backup", str(config)))
+    wait_for("an automatic backup", 60, (store / "auto.db").exists)
+    file = Path(t.node.work_dir, "copy.db")
+    writers = (["rqctl", "backup", "copy.db"], ["rqctl", "backup", "--all", "copy.db"], ["rqsql", "-e", ".backup copy.db"],
+               ["rqsql", "-e", ".once copy.db", "-e", ".backup -"], ["rqctl", "mirror", "--once", "copy.db"],
+               ["rqd", "restore", "--from", str(config), "--to", "copy.db"])
+    fill = "CREATE TABLE big AS SELECT zeroblob(100000)"
+    for suffix, script in (("-wal", "PRAGMA journal_mode=WAL; " + fill), ("-journal", "PRAGMA journal_mode=DELETE; PRAGMA cache_size=1; BEGIN; " + fill)):
+        t.expect(0, "", *writers[0])
+        subprocess.run([sys.executable, "-c", "import os, sqlite3, sys; db = sqlite3.connect(sys.argv[1]); db.executescript(sys.argv[2]); os._exit(0)", file, script], check=True)
+        left = Path(f"{file}{suffix}")
+        before = file.read_bytes(), left.read_bytes()
+        t.expect(1, "the old copy.db" + suffix, *writers[0])
+        c.check(file.read_bytes() == before[0], "the old file was replaced")
+        for words in writers:
+            file.unlink(missing_ok=True)
+            t.expect(1, f"copy.db{suffix} to the new file", *words)
+        c.check(left.read_bytes() == before[1], suffix + " was changed")
+        left.write_bytes(b"")  # harmless, as a read-only connection leaves it
+        t.expect(0, "", *writers[0])
+        c.check(t.owner("copy.db") == Base(t.node).secret, "a backup next to an empty " + suffix)
+    with closing(sqlite3.connect(file)) as db:
+        db.executescript("PRAGMA journal_mode=WAL; " + READ)
+        t.expect(1, "a program is using copy.db-wal", *writers[0])
+    t.expect(0, "", *writers[0])
+    shutil.rmtree(store)
+
+
 def ways_to_name_it(c):
     t = Tools(c, started(c))
     shop, base, address = create(t.node, "shop"), t.url + "/databases/shop", t.node.address()
@@ -191,7 +226,7 @@ def use_in_the_shell(c):
     c.check([root.values(COUNT), shop.values(COUNT)] == [[1], [2]], "a script continued after a failed .use")
 
 
-TESTS = [lifecycle, commands_follow_the_database, changes_name_the_database, ways_to_name_it, use_in_the_shell]
+TESTS = [lifecycle, commands_follow_the_database, changes_name_the_database, files_next_to_a_wal, ways_to_name_it, use_in_the_shell]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
