@@ -22,6 +22,17 @@ bool csv_text_needs_quotes(rq_bytes text) {
         return false;
 }
 
+static bool is_signed_number(rq_bytes text) {
+        for (size_t i = 1; i < text.size; i++)
+                if ((text.data[i] < '0' || text.data[i] > '9') && text.data[i] != '.')
+                        return false;
+        return text.size > 1 && (text.data[0] == '-' || text.data[0] == '+');
+}
+
+bool csv_text_is_formula(rq_bytes text) {
+        return text.size > 0 && memchr("=+-@\t\r", text.data[0], 6) != NULL && !is_signed_number(text);
+}
+
 bool csv_text_is_nothing(rq_bytes text) {
         static const char *const words[] = { "\\N", "NULL", "(null)", "nil", "None", "NA", "N/A", "n.a.", "NaN", "k.A.",
                                              "k. A.", "#N/A", "#NV", "offline", "unknown", "missing", "–", "—" };

@@ -14,6 +14,9 @@ bool csv_text_needs_quotes(rq_bytes text);
  * seen to be the header. */
 bool csv_name_needs_quotes(rq_bytes name);
 
+/* Whether a spreadsheet would run the text as a formula. A ' before it prevents that. */
+bool csv_text_is_formula(rq_bytes text);
+
 /* Shows somebody who is asked whether the first line of a file names the columns what each answer does with it and with
  * the row below: ". header=yes loads id: 1, name: a first, header=no loads c1: id, c2: name". */
 enum { CSV_TEXT_ANSWERS_BYTES = 256 };

@@ -20,7 +20,7 @@ _rqsql() {
   *)
     mapfile -t COMPREPLY < <(compgen -W '--databases --jobs --write
       --alternatives --as-of --bail --batch --branch --ca-cert --client-cert --client-key --cmd --echo --execute --file --header --help --host
-      --database --http-timeout --init --insecure --mode --newline --noheader --nullvalue --password-file --port --prefix --profile --scheme --separator --socket --token-file --user
+      --database --http-timeout --init --insecure --mode --newline --noheader --nullvalue --password-file --port --prefix --profile --scheme --separator --socket --spreadsheet --token-file --user
       --version' -- "$cur") ;;
   esac
 }

@@ -24,6 +24,7 @@ complete -c rqsql -l noheader -d "don't show them"
 complete -c rqsql -l separator -x -d 'stands between values'
 complete -c rqsql -l newline -x -d 'ends a row'
 complete -c rqsql -l nullvalue -x -d 'shown for NULL'
+complete -c rqsql -l spreadsheet -d 'CSV with formulas escaped'
 complete -c rqsql -l cmd -x -d 'run this first'
 complete -c rqsql -l init -r -F -d 'run this file first'
 complete -c rqsql -l batch -d 'no prompt, even on a terminal'

@@ -4,7 +4,7 @@
 #include "interpreter/commands.h"
 
 enum { BAIL = 256, BATCH, COMMAND, INIT, HEADER, NO_HEADER, NULL_TEXT, SEPARATOR, NEWLINE, ECHO_ALL, AS_OF, BRANCH,
-       DATABASES, JOBS, WRITE, MODE };
+       DATABASES, JOBS, WRITE, SPREADSHEET, MODE };
 
 static const struct option flags[] = {
         { "version", no_argument, NULL, 'v' },
@@ -18,6 +18,7 @@ static const struct option flags[] = {
         { "databases", required_argument, NULL, DATABASES },
         { "jobs", required_argument, NULL, JOBS },
         { "write", no_argument, NULL, WRITE },
+        { "spreadsheet", no_argument, NULL, SPREADSHEET },
         /* those of sqlite3 */
         { "batch", no_argument, NULL, BATCH },
         { "cmd", required_argument, NULL, COMMAND },
@@ -71,6 +72,7 @@ void options_print_help(void) {
                       "Output:\n"
                       "  -m, --mode MODE          box, table, markdown, line, list, tabs, csv, json,\n"
                       "                           ndjson, insert or quote; also -csv etc. as in sqlite3\n"
+                      "      --spreadsheet        csv, with a ' before text that looks like a formula\n"
                       "      --header, --noheader show or hide column names in tables and CSV\n"
                       "      --separator TEXT     column separator for list and csv\n"
                       "      --newline TEXT       row separator for list and csv\n"
@@ -142,6 +144,7 @@ static rq_err take(void *arg, int flag) {
         case DATABASES: return fleet_take_patterns(s, optarg, &o->fleet);
         case JOBS: return fleet_take_jobs(s, optarg, &o->fleet);
         case WRITE: o->writes = true; return RQ_OK;
+        case SPREADSHEET: s->style.escapes_formulas = true; return set_mode(s, "csv");
         case BATCH: o->batch = true; return RQ_OK;
         case ECHO_ALL: s->echo = true; return RQ_OK;
         case HEADER: s->style.without_names = false; return RQ_OK;

@@ -186,8 +186,8 @@ static void say_left_out(const char *name, const json_value *rows) {
                 const json_value *line = row->first, *why = line != NULL ? line->next : NULL;
                 if (why == NULL)
                         continue;
-                (void) fprintf(stderr, "%s:%.*s: left out: ", name, (int) line->text.size,
-                               (const char *) line->text.data);
+                text_put_shown(stderr, rq_bytes_text(name), false);
+                (void) fprintf(stderr, ":%.*s: left out: ", (int) line->text.size, (const char *) line->text.data);
                 text_put_shown(stderr, why->text, false);
                 (void) fputc('\n', stderr);
         }

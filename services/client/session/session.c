@@ -29,10 +29,11 @@ static void put_json_error(const char *text, error_code code) {
                                (const char *) quoted.data, error_code_name(code));
 }
 
+/* Always one line: the text may quote a trigger's message or a file name, which could pass for another error. */
 static void put_error(const char *prefix, const char *text) {
         (void) fprintf(stderr, "%s ", prefix);
         if (text != NULL)
-                text_put_shown(stderr, rq_bytes_text(text), true);
+                text_put_shown(stderr, rq_bytes_text(text), false);
         (void) fputc('\n', stderr);
 }
 
@@ -106,8 +107,10 @@ void session_error_with_code(session *s, error_code code, const char *format, ..
                 return;
         }
         (void) fflush(s->out); /* in the order in which it happened */
-        if (s->source != NULL)
-                (void) fprintf(stderr, "%s:%zu: ", s->source, s->line);
+        if (s->source != NULL) {
+                text_put_shown(stderr, rq_bytes_text(s->source), false);
+                (void) fprintf(stderr, ":%zu: ", s->line);
+        }
         if (s->json_errors)
                 put_json_error(text, code);
         else

@@ -29,6 +29,7 @@ typedef struct row_style {
         bool colour;
         bool without_names;     /* of the columns, in tables and CSV */
         bool blob_arrays;       /* a BLOB in JSON: numbers instead of base64 */
+        bool escapes_formulas;  /* in ROWS_CSV: text that a spreadsheet would run gets a ' before it */
         const char *separator, *row_end; /* of ROWS_LIST and ROWS_CSV; NULL: their own */
         const int *widths;      /* of .width, for the first columns of a table; 0: as wide as its values */
         size_t width_count;

@@ -35,8 +35,9 @@ static rq_err append_hex(rq_buf *to, rq_bytes blob, const char digits[static 17]
 
 static rq_err append_blob(rq_buf *to, rq_bytes blob) { return append_hex(to, blob, "0123456789ABCDEF"); }
 
-rq_err value_append_quoted(rq_buf *to, rq_bytes text, char quote) {
-        rq_err r = rq_buf_append(to, &quote, 1);
+/* The text with its quotes doubled, and the closing quote. */
+static rq_err append_until_closed(rq_buf *to, rq_bytes text, char quote) {
+        rq_err r = RQ_OK;
         while (r >= 0 && text.size > 0) {
                 const uint8_t *found = memchr(text.data, quote, text.size);
                 const size_t size = found != NULL ? (size_t) (found - text.data) + 1 : text.size;
@@ -46,6 +47,11 @@ rq_err value_append_quoted(rq_buf *to, rq_bytes text, char quote) {
                 text = rq_bytes_of(text.data + size, text.size - size);
         }
         return r < 0 ? r : rq_buf_append(to, &quote, 1);
+}
+
+rq_err value_append_quoted(rq_buf *to, rq_bytes text, char quote) {
+        const rq_err r = rq_buf_append(to, &quote, 1);
+        return r < 0 ? r : append_until_closed(to, text, quote);
 }
 
 static bool looks_like_blob(rq_bytes text) { return text.size > 2 && memcmp(text.data, "x'", 2) == 0; }
@@ -62,6 +68,10 @@ static bool needs_quotes(const row_style *style, rq_bytes text) {
 static rq_err append_csv(rq_buf *to, const row_style *style, const json_value *value, bool is_name) {
         if (value->kind == JSON_NULL)
                 return RQ_OK;
+        if (style->escapes_formulas && value->kind == JSON_STRING && csv_text_is_formula(value->text)) {
+                const rq_err r = rq_buf_append_text(to, "\"'");
+                return r < 0 ? r : append_until_closed(to, value->text, '"');
+        }
         /* A load would take such a header for a comment, or for JSON. */
         const bool misleads = is_name && value->text.size > 0 && memchr("#[{", value->text.data[0], 3) != NULL;
         return value->kind == JSON_STRING && (misleads || needs_quotes(style, value->text))

@@ -21,16 +21,8 @@ static void put_text(rows_text *t, const char *text) { put(t, text, strlen(text)
 
 /* --- CSV --------------------------------------------------------------------------- */
 
-static bool is_number(rq_bytes text) {
-        for (size_t i = 1; i < text.size; i++)
-                if ((text.data[i] < '0' || text.data[i] > '9') && text.data[i] != '.')
-                        return false;
-        return text.size > 1 && (text.data[0] == '-' || text.data[0] == '+');
-}
-
 static void put_csv_text(rows_text *t, rq_bytes text, bool needs_quotes) {
-        bool is_formula = t->form == ROWS_TEXT_SPREADSHEET && text.size > 0 &&
-                          memchr("=+-@\t\r", text.data[0], 6) != NULL && !is_number(text);
+        const bool is_formula = t->form == ROWS_TEXT_SPREADSHEET && csv_text_is_formula(text);
         if (!is_formula && !needs_quotes) {
                 put(t, text.data, text.size);
                 return;

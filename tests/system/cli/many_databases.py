@@ -60,6 +60,20 @@ def failures_and_writes(c):
         o.expect(1, "No space left", *MANY, "-csv", "SELECT 1", stdout=full)
 
 
+def text_of_tenants_is_escaped(c):
+    o = Operator(c)
+    o.create(None, """CREATE TABLE t AS SELECT '=1+"1"' AS "@v", -1 AS n, '-1.5' AS s, 'a=' AS w""",
+             "CREATE TRIGGER no BEFORE DELETE ON t BEGIN SELECT RAISE(ABORT, 'no\nError: forged\x1b'); END")
+    for option, lines in (("-csv", ["database,@v,n,s,w", 'db-0,"=1+""1""",-1,-1.5,a=']), ("--spreadsheet", ['database,"\'@v",n,s,w', 'db-0,"\'=1+""1""",-1,-1.5,a='])):
+        found = o.expect(0, "", *MANY, option, "SELECT * FROM t")
+        c.check(found.splitlines() == lines, found)
+    o.expect(1, r"no\nError: forged\x1b", *MANY, "--write", "DELETE FROM t")
+    o.migrate(1, r"no\nError: forged\x1b", {"001_empty.sql": "DELETE FROM t;"}, "db-*")
+    script = os.path.join(o.directory({"a\nb.sql": "SELECT nothing();"}), "a\nb.sql")
+    o.expect(1, r"a\nb.sql:1: Error", "rqsql", "-f", script)
+    o.expect(1, r"a\nb.sqlx: No such file", "rqsql", "-f", script + "x")
+
+
 def large_results_stream(c):
     o = Operator(c)
     names = [o.create(None, f"CREATE TABLE t AS SELECT {bad} AS bad") for bad in (0, 5, 25000, 0)]
@@ -87,4 +101,5 @@ def a_failover(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([formats_equal_those_of_one_table, failures_and_writes, large_results_stream, a_failover], cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([formats_equal_those_of_one_table, failures_and_writes, text_of_tenants_is_escaped, large_results_stream, a_failover],
+                        cases.Case, cases.arguments(__doc__).parse_args()))
