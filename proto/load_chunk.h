@@ -52,7 +52,7 @@ typedef enum load_silence {
         SILENCE_IS_TOO_LONG     = 2,
 } load_silence;
 
-/* The JSON of LOAD_RAN may end with a list of warnings. They are printable ASCII and need no escapes. */
+/* The JSON of LOAD_RAN may end with a list of warnings. They are printable UTF-8 and need no escapes. */
 #define LOAD_WARNING_BEGIN ",\"warnings\":[\""
 #define LOAD_WARNING_NEXT  "\",\""
 #define LOAD_WARNING_END   "\"]"

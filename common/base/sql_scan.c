@@ -74,3 +74,29 @@ size_t sql_scan_skip_quoted(rq_bytes sql, size_t at) {
         while (close != ']' && at < sql.size && sql.data[at] == (uint8_t) close);
         return at;
 }
+
+static bool hides_sql(rq_bytes comment, bool is_open) {
+        bool is_commented = true; /* the CR-terminated line at hand has had its own -- */
+        for (size_t at = 0; at < comment.size; at++) {
+                const uint8_t c = comment.data[at];
+                is_commented = c != '\r' && (is_commented || comment_at(comment, at) == '\n');
+                if (!is_commented && (c == ';' || (is_open && !sql_scan_is_blank(c))))
+                        return true;
+        }
+        return false;
+}
+
+bool sql_scan_find_cr_comment(rq_bytes sql, size_t *ret_at) {
+        if (sql.size == 0 || memchr(sql.data, '\r', sql.size) == NULL)
+                return false;
+        for (size_t at = 0; (at = sql_scan_skip_plain(sql, at)) < sql.size;) {
+                const sql_lexeme lexeme = sql_scan(sql, at);
+                if (comment_at(sql, at) == '\n' &&
+                    hides_sql(rq_bytes_of(sql.data + at, lexeme.end - at), lexeme.open != 0)) {
+                        *ret_at = at;
+                        return true;
+                }
+                at = lexeme.end;
+        }
+        return false;
+}

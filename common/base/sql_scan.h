@@ -60,6 +60,12 @@ static inline size_t sql_scan_skip_plain(rq_bytes sql, size_t at) {
         return at;
 }
 
+/* Only a line feed ends a line comment, so in a file with CR line endings, the first one hides all that follows.
+ * Finds a line comment in which a CR precedes SQL: a semicolon, or any other text if no line feed follows. */
+bool sql_scan_find_cr_comment(rq_bytes sql, size_t *ret_at);
+#define SQL_SCAN_CR_COMMENT_TEXT \
+        "a -- comment hides the SQL after it, because its line ends in CR. Convert the line endings to LF or CRLF"
+
 /* Compares a word with a keyword, ignoring case. */
 static inline bool sql_word_is(rq_bytes word, const char *keyword) {
         return word.size == strlen(keyword) && (word.size == 0 || ((word.data[0] ^ keyword[0]) & ~0x20) == 0) &&

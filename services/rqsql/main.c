@@ -7,6 +7,7 @@
 
 #include "as_rqlite/as_rqlite.h"
 #include "base/cleanup.h"
+#include "base/sql_scan.h"
 #include "client/io/password.h"
 #include "client/io/text_file.h"
 #include "client/show/text.h"
@@ -179,10 +180,14 @@ static void run_in_many(session *s, const options *o) {
         const bool is_file = o->input_count == 0 || o->inputs[0].is_file;
         const char *source = o->input_count > 0 ? o->inputs[0].text : "-";
         const char *problem = is_file ? text_file_read(source, &text) : NULL;
+        const rq_bytes sql = is_file ? rq_buf_bytes(&text) : rq_bytes_text(source);
+        size_t comment;
         if (problem != NULL)
                 session_error(s, "%s: %s", source, problem);
+        else if (sql_scan_find_cr_comment(sql, &comment))
+                session_error(s, SQL_SCAN_CR_COMMENT_TEXT);
         else
-                fleet_query(s, &o->fleet, is_file ? rq_buf_bytes(&text) : rq_bytes_text(source), o->writes);
+                fleet_query(s, &o->fleet, sql, o->writes);
 }
 
 int main(int argc, char **argv) {

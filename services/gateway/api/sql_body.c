@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
+#include "base/sql_scan.h"
 #include "messages/statement.h"
 #include "request/answers.h"
 #include "request/endpoint.h"
@@ -150,6 +151,10 @@ static bool parse_gathered(exchange *ex) {
         if (request->is_text && ex->body.size > 0 && ex->body.data[0] == '[')
                 warnings_add(ex->gw, ex->conn, "the body looks like JSON, but text/plain is read as SQL; send "
                                                "Content-Type: application/json");
+        size_t comment;
+        if (request->is_text && request->bytes <= PARSING_LOOP_BYTES_MAX &&
+            sql_scan_find_cr_comment(rq_buf_bytes(&ex->body), &comment))
+                warnings_add(ex->gw, ex->conn, SQL_SCAN_CR_COMMENT_TEXT);
         large_body *large = request->bytes > PARSING_LOOP_BYTES_MAX ? malloc(sizeof *large) : NULL;
         if (large == NULL) {
                 parse(request->parser, rq_buf_bytes(&ex->body), request->is_text);

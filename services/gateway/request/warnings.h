@@ -11,7 +11,7 @@ enum {
         WARNINGS_JSON_BYTES = 32 + WARNINGS_MAX * (PARAM_WARNING_BYTES + 16),
 };
 
-/* Call before the response begins. text: as for param_warn. conn NULL: the warning is only logged. */
+/* Call before the response begins. text: printable UTF-8 without '"' and '\\'. conn NULL: it is only logged. */
 void warnings_add(gateway *gw, http_conn *conn, const char *text);
 
 

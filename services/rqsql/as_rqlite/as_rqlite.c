@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/sql_scan.h"
 #include "base/json_text.h"
 #include "client/commands/cluster.h"
 #include "client/commands/data.h"
@@ -315,6 +316,11 @@ static void read_file(shell *sh, const char *name) {
                 size_t size = strlen(text);
                 while (size > 0 && isspace((unsigned char) text[size - 1]))
                         text[--size] = '\0';
+                size_t comment;
+                if (sql_scan_find_cr_comment(rq_bytes_text(text), &comment)) {
+                        session_error(&sh->s, "%s: " SQL_SCAN_CR_COMMENT_TEXT, name);
+                        break;
+                }
                 if (size > 0 && strncmp(text, "--", 2) != 0)
                         run_sql(sh, text);
         }

@@ -30,6 +30,22 @@ static void echo(session *s, rq_bytes text) {
         (void) fputc('\n', s->out);
 }
 
+/* Whether the line is really several lines that end in CR. */
+static bool has_inner_cr(rq_bytes line) {
+        while (line.size > 0 && sql_scan_is_blank(line.data[line.size - 1]))
+                line.size--;
+        return line.size > 0 && memchr(line.data, '\r', line.size) != NULL;
+}
+
+/* Ends the input, because what follows may rely on the SQL that is not run. */
+static void refuse_input(session *s, const char *why) {
+        row_group_send(s);
+        session_error(s, "%s", why);
+        transaction_spoil(s);
+        s->abandon = true;
+        s->stop = s->stop || !s->interactive;
+}
+
 /* A command stands on a line of its own. */
 static bool take_command(session *s, rq_bytes line) {
         while (line.size > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
@@ -46,6 +62,10 @@ static bool take_command(session *s, rq_bytes line) {
         row_group_send(s);
         if (s->stop || s->abandon)
                 return true;
+        if (has_inner_cr(line)) {
+                refuse_input(s, "a command's line ends in CR. Convert the line endings to LF or CRLF");
+                return true;
+        }
         if (s->echo)
                 echo(s, line);
         command_run(s, line);
@@ -81,7 +101,7 @@ static bool run_in_line(session *s, rq_bytes sql, bool follows_error) {
 }
 
 void input_take(input *in, session *s, rq_bytes lines) {
-        size_t start = 0;
+        size_t start = 0, comment;
         in->line++;
         if (!input_is_open(in)) {
                 in->text.size = 0;
@@ -93,6 +113,10 @@ void input_take(input *in, session *s, rq_bytes lines) {
         if (rq_buf_append_bytes(&in->text, lines) < 0) {
                 session_error(s, "out of memory");
                 s->stop = true;
+        }
+        if (has_inner_cr(lines) && sql_scan_find_cr_comment(rq_buf_bytes(&in->text), &comment)) {
+                s->line = in->line;
+                refuse_input(s, SQL_SCAN_CR_COMMENT_TEXT);
         }
         bool has_run = false, has_failed = false;
         while (!s->stop && !s->abandon) {

@@ -2,6 +2,19 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
+
+#include "base/utf8.h"
+
+/* c: a valid character. Line separators and bidirectional controls count as control characters. */
+static bool is_printable(const uint8_t *c) {
+        switch (c[0]) {
+        case 0xC2: return c[1] >= 0xA0;
+        case 0xE2: return !(c[1] == 0x80 && c[2] >= 0xA8 && c[2] <= 0xAE) &&
+                          !(c[1] == 0x81 && c[2] >= 0xA6 && c[2] <= 0xA9);
+        default:   return c[0] >= ' ' && c[0] != 0x7F && c[0] != '"' && c[0] != '\\';
+        }
+}
 
 void load_warn(load_warnings *w, const char *format, ...) {
         if (w->count == LOAD_WARNINGS_MAX)
@@ -11,10 +24,13 @@ void load_warn(load_warnings *w, const char *format, ...) {
         va_start(args, format);
         (void) vsnprintf(text, LOAD_WARNING_BYTES, format, args);
         va_end(args);
-        for (const char *from = text; *from != '\0'; from++) {
-                const uint8_t c = (uint8_t) *from;
-                if ((c & 0xc0) != 0x80) /* one '?' for each character of UTF-8 */
-                        *to++ = (char) (c < ' ' || c > '~' || c == '"' || c == '\\' ? '?' : c);
+        for (const uint8_t *from = (const uint8_t *) text, *end = from + strlen(text); from < end;) {
+                const size_t size = utf8_sequence(from, (size_t) (end - from));
+                if (size > 0 && is_printable(from))
+                        to = (char *) memmove(to, from, size) + size;
+                else
+                        *to++ = '?';
+                from += size > 0 ? size : 1;
         }
         *to = '\0';
 }

@@ -14,7 +14,7 @@ typedef struct load_warnings {
         char texts[LOAD_WARNINGS_MAX][LOAD_WARNING_BYTES];
 } load_warnings;
 
-/* Adds a warning, unless the list is full. Characters that a header or JSON would have to escape become '?'. */
+/* Adds a warning, unless the list is full. Control characters, '"', '\\' and invalid UTF-8 become '?'. */
 void load_warn(load_warnings *w, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Appends the list in the form that load_chunk.h describes, or nothing if it is empty. Errors: RQ_ENOMEM. */

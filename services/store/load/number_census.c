@@ -7,8 +7,9 @@
 
 #include "base/csv_number.h"
 #include "base/csv_text.h"
+#include "base/utf8.h"
 
-enum { NAME_BYTES = 32, EXAMPLE_BYTES = 21, MARKER_BYTES_MAX = 16 };
+enum { NAME_BYTES = 32, SHOWN_NAME_BYTES = 24, EXAMPLE_BYTES = 21, MARKER_BYTES_MAX = 16 };
 
 typedef enum value_kind {
         SEEN_NUMBER,  /* stored as a number, if the column allows */
@@ -58,24 +59,40 @@ static bool is_simple_number(rq_bytes text) {
         return at == text.size && digits > 0 && points <= 1;
 }
 
+/* Whether numeric affinity converts the text, which is trimmed and not empty. */
+static bool is_sqlite_number(rq_bytes text) {
+        size_t e = 0;
+        while (e < text.size && (text.data[e] | 0x20) != 'e')
+                e++;
+        if (e == text.size)
+                return is_simple_number(text);
+        const rq_bytes exponent = rq_bytes_of(text.data + e + 1, text.size - e - 1);
+        return e > 0 && exponent.size > 0 && is_simple_number(rq_bytes_of(text.data, e)) &&
+               is_simple_number(exponent) && memchr(exponent.data, '.', exponent.size) == NULL;
+}
+
+static bool is_space(uint8_t c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
+
 static value_kind kind_of_text(rq_bytes text, const column_needs *needs) {
         char by_point[CSV_NUMBER_BYTES], by_comma[CSV_NUMBER_BYTES];
-        while (text.size > 0 && text.data[0] == ' ')
+        if (needs->decimal != '\0' && csv_number_read_padded(text, needs->decimal, by_point))
+                return SEEN_NUMBER;
+        while (text.size > 0 && is_space(text.data[0]))
                 text = rq_bytes_of(text.data + 1, text.size - 1);
-        while (text.size > 0 && text.data[text.size - 1] == ' ')
+        while (text.size > 0 && is_space(text.data[text.size - 1]))
                 text.size--;
         if (text.size == 0)
                 return SEEN_MISSING;
+        if (needs->numbers && is_sqlite_number(text))
+                return SEEN_PLAIN;
         const uint8_t first = text.data[0];
         if (is_simple_number(text)) {
                 const bool is_code = first == '+' || (first == '0' && text.size > 1 && is_digit(text.data[1]));
-                return needs->numbers ? SEEN_PLAIN : is_code ? SEEN_CODE : first == '.' ? SEEN_POINT : SEEN_PLAIN;
+                return is_code ? SEEN_CODE : first == '.' ? SEEN_POINT : SEEN_PLAIN;
         }
         const bool may_be_number = is_digit(first) || first == '-';
         const bool fits_point = may_be_number && csv_number_read(text, '.', by_point),
                    fits_comma = may_be_number && csv_number_read(text, ',', by_comma);
-        if ((needs->decimal == '.' && fits_point) || (needs->decimal == ',' && fits_comma))
-                return SEEN_NUMBER;
         if (fits_point && rq_bytes_equal(text, rq_bytes_text(by_point))) /* it has an exponent */
                 return SEEN_PLAIN;
         if (fits_point)
@@ -85,9 +102,10 @@ static value_kind kind_of_text(rq_bytes text, const column_needs *needs) {
         return text.size <= MARKER_BYTES_MAX && csv_text_is_nothing(text) ? SEEN_MISSING : SEEN_WORD;
 }
 
-static value_kind kind_of(const rows_value *v, const column_needs *needs) {
+static value_kind kind_of(const rows_table *t, const rows_value *v, const column_needs *needs) {
         switch (v->tag) {
-        case LOAD_ROWS_TEXT:    return kind_of_text(v->text, needs);
+        case LOAD_ROWS_TEXT:
+                return rows_table_reads_boolean(t, needs, v->text) ? SEEN_NUMBER : kind_of_text(v->text, needs);
         case LOAD_ROWS_NUMBER:
                 return kind_of_text(v->number, needs) == SEEN_CODE ? SEEN_CODE : SEEN_NUMBER;
         case LOAD_ROWS_INTEGER: return SEEN_NUMBER;
@@ -100,13 +118,19 @@ static value_kind kind_of(const rows_value *v, const column_needs *needs) {
         return SEEN_NULL;
 }
 
+/* How many bytes of the text fit, in whole characters. */
+static int size_within(rq_bytes text, size_t limit) {
+        return (int) (text.size <= limit ? text.size : utf8_valid_prefix(rq_bytes_of(text.data, limit)));
+}
+
 static void remember(const number_census *census, example *e, rq_bytes text) {
         if (e->line != 0)
                 return;
         const bool fits = text.size < sizeof e->text;
         e->line = census->line;
         e->record = census->record;
-        (void) snprintf(e->text, sizeof e->text, "%.*s%s", (int) (fits ? text.size : sizeof e->text - sizeof "..."),
+        (void) snprintf(e->text, sizeof e->text, "%.*s%s",
+                        fits ? (int) text.size : size_within(text, sizeof e->text - sizeof "..."),
                         text.size > 0 ? (const char *) text.data : "", fits ? "" : "...");
 }
 
@@ -118,25 +142,27 @@ void number_census_add(number_census *census, rows_cursor row, uint64_t line, ui
         for (uint32_t i = 0; i < t->count; i++) {
                 const column_needs *needs = &t->needs[i];
                 const rows_value v = rows_take_value(&row);
-                if (needs->is_computed || (t->is_new ? needs->numbers : !needs->is_numeric))
+                if (needs->is_computed || (t->is_new ? needs->numbers : !needs->expects_numbers && !needs->truths))
                         continue;
                 column *c = &census->columns[i];
-                const value_kind kind = kind_of(&v, needs);
+                const value_kind kind = kind_of(t, &v, needs);
                 c->counts[kind]++;
                 if (kind >= SEEN_PLAIN && kind <= SEEN_WORD)
                         remember(census, kind == SEEN_PLAIN ? &c->plain : &c->stray, v.text);
         }
 }
 
-/* The value that has kept numbers as text. NULL: there is none, or the column is not mostly numeric. */
+/* The value that has kept numbers as text. NULL: there is none, or a new column is not mostly numeric. */
 static const example *cause_of(const rows_table *t, const column *c) {
+        if (!t->is_new)
+                return c->stray.line != 0 ? &c->stray : NULL;
         const uint64_t *n = c->counts;
         const uint64_t numbers = n[SEEN_NUMBER] + n[SEEN_PLAIN] + n[SEEN_POINT] + n[SEEN_COMMA] + n[SEEN_EITHER];
         if (n[SEEN_CODE] > 0 || numbers <= n[SEEN_WORD])
                 return NULL;
         if (c->stray.line != 0)
                 return &c->stray;
-        const bool mixes_json_types = t->is_new && !t->is_untyped && n[SEEN_NUMBER] > 0 && n[SEEN_PLAIN] > 0;
+        const bool mixes_json_types = !t->is_untyped && n[SEEN_NUMBER] > 0 && n[SEEN_PLAIN] > 0;
         return mixes_json_types ? &c->plain : NULL;
 }
 
@@ -155,13 +181,22 @@ static void warn_of(const number_census *census, uint32_t i, load_warnings *warn
         const rows_table *t = census->table;
         const column *c = &census->columns[i];
         const example *cause = cause_of(t, c);
-        char name[NAME_BYTES];
+        char name[NAME_BYTES], finding[LOAD_WARNING_BYTES];
+        (void) snprintf(finding, sizeof finding, "column %.*s %s '%s' in %s %llu",
+                        size_within(rq_bytes_text(t->names[i]), SHOWN_NAME_BYTES), t->names[i],
+                        t->is_new            ? "became TEXT because of"
+                        : t->needs[i].truths ? "is boolean, but got the text"
+                                             : "is numeric, but got the text",
+                        cause->text, census->shares_lines ? "record" : "line",
+                        (unsigned long long) (census->shares_lines ? cause->record : cause->line));
+        if (t->needs[i].truths) {
+                load_warn(warnings, "%s; change such values to 1 or 0, delete this load's rows and load again",
+                          finding);
+                return;
+        }
         name_column(t, i, name);
-        load_warn(warnings, "column %.24s %s '%s' in %s %llu; to read numbers, %s%s and load with numbers=%s%s",
-                  t->names[i], t->is_new ? "became TEXT because of" : "is numeric, but got the text", cause->text,
-                  census->shares_lines ? "record" : "line",
-                  (unsigned long long) (census->shares_lines ? cause->record : cause->line),
-                  c->counts[SEEN_WORD] > 0 ? "correct other text, " : "",
+        load_warn(warnings, "%s; to read numbers, %s%s and load with numbers=%s%s", finding,
+                  c->counts[SEEN_WORD] > 0 ? "remove words and symbols, " : "",
                   t->is_new ? "drop the table" : "delete this load's rows", name,
                   c->counts[SEEN_COMMA] > 0    ? " and decimal=comma"
                   : c->counts[SEEN_EITHER] > 0 ? " (and decimal=comma, if 1,500 is 1.5)"
@@ -187,5 +222,6 @@ void number_census_warn(const number_census *census, load_warnings *warnings) {
                 }
         }
         if (left > 0)
-                load_warn(warnings, "%u more mostly numeric columns have text; add them to numbers=%s", left, others);
+                load_warn(warnings, "%u more numeric or boolean columns have text; add them to numbers=%s", left,
+                          others);
 }

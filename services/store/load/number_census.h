@@ -1,5 +1,5 @@
-/* Finds the columns of a load that are mostly numbers, but were stored as text: all of a new TEXT column, or some
- * values of an existing numeric one. It only observes. */
+/* Finds the values of a load that were stored as text by mistake: all of a new TEXT column that is mostly numbers, or
+ * any value of an existing numeric or boolean column. It only observes. */
 #ifndef RQ_STORE_NUMBER_CENSUS_H
 #define RQ_STORE_NUMBER_CENSUS_H
 

@@ -49,11 +49,6 @@ static void leave_out(rows_load *l, const char *why) {
         o->left_out_count++;
 }
 
-static bool is_one_of(rq_bytes text, const char *a, const char *b) {
-        return (text.size == strlen(a) && strncasecmp((const char *) text.data, a, text.size) == 0) ||
-               (text.size == strlen(b) && strncasecmp((const char *) text.data, b, text.size) == 0);
-}
-
 /* \x00ff, as PostgreSQL writes bytes. */
 static bool are_bytes(rq_bytes text) {
         if (text.size < 2 || text.size % 2 != 0 || memcmp(text.data, "\\x", 2) != 0)
@@ -89,7 +84,7 @@ static int bind_text(rows_load *l, sqlite3_stmt *stmt, int i, rq_bytes text) {
         if (needs->decimal != '\0' && csv_number_read_padded(text, needs->decimal, number) &&
             (l->c->level >= SQL_RULES_0_5 || !csv_number_has_exponent(number)))
                 return sqlite3_bind_text(stmt, i + 1, number, -1, SQLITE_TRANSIENT);
-        if (l->table.is_untyped && needs->truths && (is_one_of(text, "t", "true") || is_one_of(text, "f", "false")))
+        if (rows_table_reads_boolean(&l->table, needs, text))
                 return sqlite3_bind_int(stmt, i + 1, (text.data[0] | 0x20) == 't');
         if (l->table.is_untyped && needs->dates && text.size >= sizeof no_date - 1 &&
             memcmp(text.data, no_date, sizeof no_date - 1) == 0 &&

@@ -7,6 +7,7 @@
 #include "base/cleanup.h"
 #include "base/csv_number.h"
 #include "base/csv_text.h"
+#include "base/sql_scan.h"
 #include "changes/capture_schema.h"
 
 enum { NAME_BYTES_MAX = 1000 };
@@ -59,6 +60,12 @@ bool rows_table_has_triggers(rows_table *t) {
         return schema_has(t, "SELECT 1 FROM main.sqlite_schema WHERE type = 'trigger' AND tbl_name = ? COLLATE NOCASE");
 }
 
+bool rows_table_reads_boolean(const rows_table *t, const column_needs *needs, rq_bytes text) {
+        return t->is_untyped && needs->truths &&
+               (sql_word_is(text, "t") || sql_word_is(text, "true") || sql_word_is(text, "f") ||
+                sql_word_is(text, "false"));
+}
+
 static void make_table(rows_table *t, const uint8_t *types) {
         static const char *const words[] = { "TEXT", "INTEGER", "REAL", "" };
         sqlite3_str *sql = sqlite3_str_new(NULL);
@@ -79,12 +86,20 @@ static void make_table(rows_table *t, const uint8_t *types) {
         statements_forget(t->c->statements);
 }
 
+static bool contains_any(const char *type, const char *const *words) {
+        while (*words != NULL && strcasestr(type, *words) == NULL)
+                words++;
+        return *words != NULL;
+}
+
 static bool is_numeric_type(const char *type) {
-        static const char *const words[] = { "int", "real", "floa", "doub", "num", "dec", "money" };
-        bool found = false;
-        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-                found |= strcasestr(type, words[i]) != NULL;
-        return found && strcasestr(type, "point") == NULL;
+        static const char *const words[] = { "int", "real", "floa", "doub", "num", "dec", "money", NULL };
+        return contains_any(type, words) && strcasestr(type, "point") == NULL;
+}
+
+static bool is_written_as_text(const char *type) {
+        static const char *const words[] = { "enum", "interval", "range", "array", "[", "date", "time", NULL };
+        return contains_any(type, words);
 }
 
 /* An empty field is '' only in a column that can't be NULL and takes text. Elsewhere it is NULL. The
@@ -93,11 +108,13 @@ static column_needs needs_of(const char *type, bool not_null) {
         const bool is_integer = strcasestr(type, "int") != NULL,
                    is_text = !is_integer && (strcasestr(type, "char") != NULL || strcasestr(type, "text") != NULL ||
                                              strcasestr(type, "clob") != NULL),
-                   is_any = !is_integer && !is_text && (type[0] == '\0' || strcasestr(type, "blob") != NULL);
+                   is_any = !is_integer && !is_text && (type[0] == '\0' || strcasestr(type, "blob") != NULL),
+                   is_numeric = !is_text && !is_any && is_numeric_type(type);
         return (column_needs) {
                 .empty_text = not_null && is_text,
                 .numbers = !is_text && !is_any,
-                .is_numeric = !is_text && !is_any && is_numeric_type(type),
+                .is_numeric = is_numeric,
+                .expects_numbers = is_numeric && !is_written_as_text(type),
                 .is_known = true,
                 .truths = strncasecmp(type, "bool", 4) == 0,
                 .bytes = strcasestr(type, "blob") != NULL || strcasecmp(type, "bytea") == 0,

@@ -12,6 +12,7 @@ typedef struct column_needs {
         bool truths, bytes, dates; /* it is declared for these, and other databases write them as texts */
         bool is_computed; /* the table has its own values; those of the file are passed over */
         bool is_numeric;  /* it is declared for quantities, unlike DATE or JSON, which have the same affinity */
+        bool expects_numbers; /* is_numeric, and not just by a part of its type's name, as ENUM and INTERVAL are */
         bool is_known;    /* the table has it */
         bool has_default;
         bool is_omitted;  /* the prepared INSERT leaves it to its default */
@@ -42,6 +43,9 @@ void rows_table_done(rows_table *t);
 
 /* Switches to the INSERT that omits the columns with a default for which this row has no value. */
 void rows_table_omit_missing(rows_table *t, rows_cursor row);
+
+/* Whether the text is stored as 1 or 0: it is t, true, f or false of a CSV file, in a boolean column. */
+bool rows_table_reads_boolean(const rows_table *t, const column_needs *needs, rq_bytes text);
 
 bool rows_table_has_triggers(rows_table *t);
 

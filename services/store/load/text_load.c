@@ -52,6 +52,14 @@ static bool is_cut_off_in_comment(text_load *l, rq_bytes last) {
         return true;
 }
 
+static bool has_cr_comment(text_load *l, rq_bytes sql) {
+        size_t at;
+        if (l->c->level < SQL_RULES_0_7 || !sql_scan_find_cr_comment(sql, &at))
+                return false;
+        load_refuse(l->problem, "line %llu: " SQL_SCAN_CR_COMMENT_TEXT, load_line_of(l->problem, l->problem->at + at));
+        return true;
+}
+
 /* --- what dumps hold besides ------------------------------------------------------- */
 
 static bool word_is(rq_bytes word, const char *text) {
@@ -211,7 +219,7 @@ static void take_statement(text_load *l, rq_bytes sql, uint64_t at, bool is_open
         /* Most statements are one more row of a table, and there is nothing else to know of them. */
         const bool is_next_row = l->has_row && sql_insert_is_next(&l->run.row, sql);
         l->has_row = false;
-        if (nul != NULL || (is_open && is_cut_off_in_comment(l, sql)))
+        if (nul != NULL || has_cr_comment(l, sql) || (is_open && is_cut_off_in_comment(l, sql)))
                 return;
         /* Files that were joined may have a byte order mark each. */
         const rq_bytes begun = is_next_row || has_old_rules(l) ? sql : sql_start(sql);

@@ -11,6 +11,7 @@ import cases
 import rqproxy
 from access import harness
 from cluster_nodes import document, execute, query
+from http_api.base_urls import Base
 from sql.bundled_functions import as_file, load
 
 POSTS = """CREATE TABLE posts(id TEXT PRIMARY KEY, body TEXT);
@@ -24,7 +25,7 @@ TWO_COLUMNS = b'id,qty,price\n1,3,4.5\n2,"1,500",n/a\n3,20,1\n'
 
 def warnings(c, response):
     found = json.loads(response.body).get("warnings", [])
-    c.check(response.status == 200 and response.all("X-Rq-Warning") == found, "the headers differ from %s" % response.body)
+    c.check(response.status == 200 and [w.encode("latin-1").decode() for w in response.all("X-Rq-Warning")] == found, "the headers differ from %s" % response.body)
     return found
 
 
@@ -119,6 +120,60 @@ def numbers_that_became_text(c):
     c.check(query(node, "SELECT qty FROM t") == [(7,), (5,), (-1200,), (3.9,), (3.1,)], "on-error=skip")
 
 
+def text_in_declared_columns(c):
+    """A warning appears exactly if SQLite has stored text, and the type isn't meant for text."""
+    node = c.started(1)[0]
+    values = ("$4.50", "Yes", "true", "F", "n/a", "12%", "2026-12-20", "0x10", "1e", "e1", "+1e5", ".5E-3", "5.", "\t7 ", "007", "1,234.50", "+1 500")
+    for declared, said in (("REAL", "numeric"), ("INTEGER", "numeric"), ("DECIMAL(9,2)", "numeric"), ("BOOLEAN", "boolean"),
+                           *((other, None) for other in ("DATE", "DATETIME", "TIMESTAMP", "INTERVAL", "ENUM", "JSON", "TEXT", ""))):
+        execute(node, "DROP TABLE IF EXISTS t", f"CREATE TABLE t(v {declared})")
+        for value in values if said else ("2026-12-20",):
+            for options, body in (("&header=yes", f'v\n"{value}"\n"{value}"\n'), ("", json.dumps([{"v": value}]))):
+                found = warnings(c, load(node, body.encode(), "?table=t" + options))
+                is_text = query(node, "SELECT typeof(v) FROM t ORDER BY rowid DESC LIMIT 1") == [("text",)]
+                c.check(len(found) == bool(said and is_text) and all(f"column v is {said}, but got the text" in w for w in found), f"{declared}, {body!r}: {found}")
+    execute(node, "CREATE TABLE p(größe REAL, active BOOL)")
+    found = warnings(c, load(node, f"größe,active\nx'00',1\n{'€' * 9},Yes\n".encode(), "?table=p"))
+    c.check(found == ["column größe is numeric, but got the text '€€€€€...' in line 3; to read numbers, remove words and symbols, delete this load's rows and load with numbers=@1",
+                      "column active is boolean, but got the text 'Yes' in line 3; change such values to 1 or 0, delete this load's rows and load again"], found)
+    found = warnings(c, load(node, json.dumps([{"active": 'a\r\n"\\\x85\u202eb'}]).encode(), "?table=p"))
+    c.check("'a??????b'" in found[0], found)
+
+
+def cr_line_endings(c):
+    node = c.started(1)[0]
+    execute(node, "CREATE TABLE t(v)")
+    cause = "Convert the line endings"
+    os.symlink(os.path.abspath(os.path.join(os.path.dirname(c.args.rqd), "rqsql")), os.path.join(node.work_dir, "rqlite"))
+
+    def outcomes(sql):
+        """Whether each way in has refused the file, and what it said."""
+        with open(os.path.join(node.work_dir, "f.sql"), "wb") as file:
+            file.write(sql.encode())
+        response = load(node, sql.encode())
+        yield response.status == 400, response.body.decode()
+        for words in (("rqctl", "load", "--yes", "f.sql"), ("rqsql", ".read f.sql"), ("rqsql", "-f", "f.sql"), ("rqsql",)):
+            done = harness.tool(c, node, *words, stdin=sql, env={})
+            yield done.returncode == 1, done.stderr
+
+    row = "INSERT INTO t VALUES(1)"
+    for sql in (f"-- rows\r{row};\r", f"{row}; -- one\r{row}\r", f"-- rows\r{row};\r\n", f".headers on\r{row};\r", f"{row} -- one\r, (2);"):
+        for is_refused, said in outcomes(sql):
+            c.check(is_refused and cause in said, f"{sql!r}: {said}")
+    c.check(query(node, "SELECT count(*) FROM t") == [(0,)], "a refused file has written")
+    harmless = (f"{row};\r/* one\r; */\r-- the\r-- end;\r", f"-- a stray\rCR\n{row};\n", f"-- rows\r\r\n{row};\r\n", "INSERT INTO t VALUES('-- \r;');\r")
+    for sql in harmless:
+        for is_refused, said in outcomes(sql):
+            c.check(not is_refused, f"{sql!r}: {said}")
+    c.check(query(node, "SELECT count(*) FROM t") == [(5 * len(harmless),)], "the rows of harmless files")
+    hidden = f"-- rows\r{row};\r"
+    c.check(cause in harness.tool(c, node, "rqsql", "--databases", "*", stdin="SELECT 1 -- a\r, 2", env={}).stderr, "rqsql --databases")
+    with open(os.path.join(node.work_dir, "f.sql"), "wb") as file:
+        file.write(hidden.encode())
+    c.check(cause in harness.tool(c, node, os.path.join(node.work_dir, "rqlite"), stdin=".read f.sql\n", env={}).stdout, "as rqlite's shell")
+    c.check(cause in Base(node).ask("POST", "/db/execute", hidden, Content_Type="text/plain").get("X-Rq-Warning"), "a plain text request")
+
+
 def warnings_reach_an_owner(c):
     admin = harness.started(c, 3)
     admin.json("PUT", "/databases/shop", {})
@@ -134,10 +189,15 @@ def warnings_reach_an_owner(c):
     for count, program, *words in ((4, "rqctl", "load", "--yes", "app.db"), (2, "rqsql", ".import rows.csv two"), (0, "rqsql", ".import rows.csv three numbers=qty,price")):
         done = harness.tool(c, node, program, "--database", "shop", *words)
         c.check(done.returncode == 0 and done.stderr.count("Warning:") == count, done)
+    with open(os.path.join(node.work_dir, "sizes.csv"), "w", encoding="utf-8") as file:
+        file.write("Größe,active\n4 €,Yes\n")
+    done = harness.tool(c, node, "rqsql", "-H", "http://" + proxy.address(), "-u", harness.ADMIN, "--database", "shop", "CREATE TABLE sizes(Größe REAL, active BOOLEAN)", ".import sizes.csv sizes")
+    c.check(done.returncode == 0 and "column Größe is numeric, but got the text '4 €'" in done.stderr and "active is boolean" in done.stderr, done)
     for member in admin.nodes:
         c.check(owner.on(member).rows("SELECT sum(qty) FROM three") == [(1523,)], "the rows on %s" % member.address())
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([full_text_indexes, regexp_and_null, uuids_as_blobs, numbers_that_became_text, warnings_reach_an_owner],
+    sys.exit(cases.main([full_text_indexes, regexp_and_null, uuids_as_blobs, numbers_that_became_text, text_in_declared_columns, cr_line_endings,
+                         warnings_reach_an_owner],
                         cases.Case, cases.arguments(__doc__).parse_args()))
