@@ -68,7 +68,7 @@ def loaded_statements_and_rows(c):
         value = "x" + text_of(size - 1)
         c.accepted(what + " of 64 MiB", post(node, target, frame % value))
         error = error_of(post(node, target, frame % (value + "x" * (1 if target == "/db/load" else 101))))
-        c.check(error and "64 MiB" in error, "%s above 64 MiB: %s" % (what, error))
+        c.check(error and "64 MiB" in error and (what != "a CSV row" or "line 2:" in error), "%s above 64 MiB: %s" % (what, error))
         c.check(row(node, "SELECT count(*) FROM t") + row(node, "SELECT v FROM t") == [1, value], "%s is damaged" % what)
         write(node, "DELETE FROM t")
 
@@ -123,7 +123,7 @@ def readers_of_changes(c):
     for what, names, beyond in (("256 names", ["t", *map(str, range(255))], ["t", *map(str, range(256))]),
                                 ("32 KiB of names", ["t", "x" * (32 * KIB - 2)], ["t", "x" * (32 * KIB - 1)])):
         c.equal("events with " + what, len(events(get(node, "/db/changes?once&from=%d&tables=%s" % (index, ",".join(names))).body)), 1)
-        c.refused("more than " + what, get(node, "/db/changes?once&tables=" + ",".join(beyond)), 400)
+        c.refused("more than " + what, get(node, "/db/changes?once&tables=" + ",".join(beyond)), 400, "name fewer tables")
     streams = [c.begin(node, "GET", "/db/changes?from=%d" % (index + 1)).getresponse() for _ in range(1000)]
     c.need({stream.status for stream in streams} == {200}, "one of 1000 readers is refused")
     c.refused("reader 1001", get(node, "/db/changes?once"), 503, "1000 clients")

@@ -22,7 +22,7 @@ def branch_of(node):
 def number_of_branches(c):
     node = c.single()
     branches = [branch_of(node) for _ in range(16)]
-    c.refused("branch 17", post(node, "/db/branches"), 503, "16")
+    c.refused("branch 17", post(node, "/db/branches"), 503, "nothing was done: this node has 16 branches")
     for branch in branches:
         write(node, ["INSERT INTO t(v) VALUES(?)", branch], params="&branch=" + branch)
     c.equal("their rows", [row(node, "SELECT group_concat(v) FROM t", "branch=" + branch)[0] for branch in branches], branches)

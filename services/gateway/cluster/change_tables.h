@@ -11,7 +11,8 @@ enum {
         CHANGE_TABLES_BYTES_MAX = 32 * 1024, /* the store refuses a question above 64 KiB, and hangs up */
 };
 
-#define CHANGE_TABLES_TOO_MANY "tables has at most 256 names, and 32 KiB: leave it out, and choose yourself"
+#define CHANGE_TABLES_TOO_MANY \
+        "tables has at most 256 names, and 32 KiB: name fewer tables, or omit the parameter to select all tables"
 
 bool change_tables_fit(rq_bytes text);
 

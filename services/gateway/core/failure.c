@@ -24,6 +24,12 @@ static const wording read_timed_out = { 504, ERROR_TIMEOUT, 0, "timed out, the r
                      unknown = { 504, ERROR_OUTCOME_UNKNOWN, 0,
                                  "the outcome is unknown: the request may or may not be carried out", LOGGED };
 
+/* Branches last until they are deleted, so this limit has nothing to do with concurrent requests. */
+static bool is_branch_limit(rq_bytes text) {
+        const char *refusal = resource_table[RESOURCE_BRANCHES].refusal;
+        return text.size >= strlen(refusal) && memcmp(text.data, refusal, strlen(refusal)) == 0;
+}
+
 /* For a request of which nothing has happened. */
 static wording refused(const failure *f) {
         switch (f->reason) {
@@ -35,7 +41,8 @@ static wording refused(const failure *f) {
                                    f->typed ? STALE "\"SQLITE_ERROR\",\"extended_code\":\"STALE_READ\"}"
                                             : STALE "\"STALE_READ\"}", ALONE };
         case FAILED_OVERLOADED:
-                return (wording) { 503, ERROR_OVERLOADED, 1, FAILURE_BUSY_TEXT, WITH_DETAIL };
+                return (wording) { 503, ERROR_OVERLOADED, 1,
+                                   is_branch_limit(f->text) ? "nothing was done" : FAILURE_BUSY_TEXT, WITH_DETAIL };
         case FAILED_DISK_FULL:
                 return (wording) { 503, ERROR_DISK_FULL, 10, "the disk is full, nothing was done", LOGGED };
         case FAILED_STOPPING:

@@ -398,13 +398,14 @@ rq_err csv_reader_read(csv_reader *r, rq_bytes *in, bool last, rq_buf *out, size
                 }
                 if (size == 0) {
                         (void) snprintf(ret_problem, CSV_PROBLEM_BYTES,
-                                        "line %llu: a quote opens a value, and none closes it",
-                                        (unsigned long long) r->line);
+                                        "line %llu: %sa quote opens a value, and none closes it",
+                                        (unsigned long long) r->line, last ? "" : "a row of more than 64 MiB, or ");
                         return RQ_EINVAL;
                 }
                 if (is_row(r))
                         e = put_row(r, out);
-                pass(r, in, size);
+                if (e >= 0) /* an error names the line on which its row begins */
+                        pass(r, in, size);
         }
         if (e == RQ_ETOOBIG) {
                 (void) snprintf(ret_problem, CSV_PROBLEM_BYTES, "line %llu: a row of more than 64 MiB",
