@@ -1,6 +1,7 @@
 #include "base/time_text.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
@@ -116,4 +117,14 @@ bool time_text_from_local(const char *text, char utc[static TIME_TEXT_BYTES]) {
                 return size > 0;
         }
         return false;
+}
+
+const char *time_text_write_local(int64_t seconds, char text[static TIME_TEXT_BYTES]) {
+        const time_t at = (time_t) seconds;
+        struct tm tm = {0};
+        const size_t size = localtime_r(&at, &tm) != NULL ? strftime(text, TIME_TEXT_BYTES, "%F %T", &tm) : 0;
+        const long minutes = labs(tm.tm_gmtoff) / 60;
+        (void) snprintf(text + size, TIME_TEXT_BYTES - size, "%c%02ld:%02ld", tm.tm_gmtoff < 0 ? '-' : '+',
+                        minutes / 60, minutes % 60);
+        return text;
 }

@@ -1,4 +1,4 @@
-/* Parses the timestamps that users pass to as_of, from, to and --to-time. */
+/* Parses and writes the timestamps that users pass to as_of, from, to and --to-time. */
 #ifndef RQ_BASE_TIME_TEXT_H
 #define RQ_BASE_TIME_TEXT_H
 
@@ -21,5 +21,9 @@ enum { TIME_TEXT_BYTES = 64 };
 /* Converts a local time (16:05, 16:05:30.25, 2026-12-20 16:05) to RFC 3339 in UTC. A time without a date is its most
  * recent occurrence. Returns false for any other text. */
 bool time_text_from_local(const char *text, char utc[static TIME_TEXT_BYTES]);
+
+/* Writes a Unix time as local time with its offset, such as 2026-12-20 16:05:30+01:00, which time_text_read() accepts.
+ * Returns text. */
+const char *time_text_write_local(int64_t seconds, char text[static TIME_TEXT_BYTES]);
 
 #endif

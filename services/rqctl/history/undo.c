@@ -1,7 +1,6 @@
 /* Commands for changes made by mistake: show which requests changed most rows, and take them back. */
 #include <stdlib.h>
 #include <strings.h>
-#include <time.h>
 
 #include "base/cleanup.h"
 #include "base/json_text.h"
@@ -17,7 +16,7 @@
 #include "history/undo_tables.h"
 #include "task/documents.h"
 
-enum { MS_PER_S = 1000, TIME_BYTES = 64, SQL_SHOWN_BYTES = 80, NAME_BYTES_MAX = 1024 };
+enum { MS_PER_S = 1000, NUMBER_BYTES = 24, SQL_SHOWN_BYTES = 80, NAME_BYTES_MAX = 1024 };
 
 /* --- what is asked ---------------------------------------------------------------------------- */
 
@@ -89,12 +88,8 @@ static unsigned long long number_of(const json_value *object, const char *name) 
                        : 0;
 }
 
-static void put_time(unsigned long long ms, char text[static TIME_BYTES]) {
-        const time_t seconds = (time_t) (ms / MS_PER_S);
-        struct tm tm;
-        (void) localtime_r(&seconds, &tm);
-        if (strftime(text, TIME_BYTES, "%Y-%m-%d %H:%M:%S", &tm) == 0)
-                text[0] = '\0';
+static const char *time_of(const json_value *object, const char *name, char text[static TIME_TEXT_BYTES]) {
+        return time_text_write_local((int64_t) (number_of(object, name) / MS_PER_S), text);
 }
 
 /* "orders: 1000000 deleted, 3 updated; audit: 1000000 inserted" */
@@ -160,8 +155,8 @@ static void show_loads(control *c, const json_value *schema) {
 }
 
 /* True: the period begins before the oldest change that the node has, and ret_time is when that was. */
-static bool is_incomplete(const json_value *root, char ret_time[static TIME_BYTES]) {
-        put_time(number_of(root, "oldest_timestamp"), ret_time);
+static bool is_incomplete(const json_value *root, char ret_time[static TIME_TEXT_BYTES]) {
+        (void) time_of(root, "oldest_timestamp", ret_time);
         return document_is_true(json_member(root, "incomplete"));
 }
 
@@ -262,6 +257,24 @@ static bool check_tables(control *c, const json_value *root) {
         return true;
 }
 
+#define HISTORY_COLUMNS "\"request\",\"time\",\"rows\",\"what it did\""
+
+/* In JSON, "time" keeps its released form, which has no zone. */
+static void put_request(rq_buf *rows, const json_value *request, bool as_json) {
+        RQ_CLEANUP(rq_buf_done) rq_buf row = {0}, what = {0};
+        char time[TIME_TEXT_BYTES];
+        const size_t size = strlen(time_of(request, "commit_timestamp", time)) - (as_json ? strlen("+00:00") : 0);
+        put_tables(&what, json_member(request, "tables"));
+        (void) rq_buf_append_text(&row, "[");
+        cell_put(&row, json_member(request, "index"));
+        cell_put(&row, &(json_value) { .kind = JSON_STRING, .text = rq_bytes_of(time, size) });
+        cell_put(&row, json_member(request, "rows"));
+        cell_put(&row, &(json_value) { .kind = JSON_STRING, .text = rq_buf_bytes(&what) });
+        if (as_json)
+                cell_put_text(&row, time);
+        add_row(rows, &row);
+}
+
 void control_history(control *c, int count, char **words) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
@@ -275,25 +288,16 @@ void control_history(control *c, int count, char **words) {
                 return;
         (void) check_tables(c, root);
         const json_value *largest = json_member(root, "largest");
-        for (const json_value *r = largest != NULL ? largest->first : NULL; r != NULL; r = r->next) {
-                RQ_CLEANUP(rq_buf_done) rq_buf row = {0}, what = {0};
-                char text[TIME_BYTES];
-                put_time(number_of(r, "commit_timestamp"), text);
-                put_tables(&what, json_member(r, "tables"));
-                (void) rq_buf_append_text(&row, "[");
-                cell_put(&row, json_member(r, "index"));
-                cell_put_text(&row, text);
-                cell_put(&row, json_member(r, "rows"));
-                cell_put(&row, &(json_value) { .kind = JSON_STRING, .text = rq_buf_bytes(&what) });
-                add_row(&rows, &row);
-        }
-        char since[TIME_BYTES];
+        for (const json_value *r = largest != NULL ? largest->first : NULL; r != NULL; r = r->next)
+                put_request(&rows, r, c->s.style.form == ROWS_JSON);
+        char since[TIME_TEXT_BYTES];
         const bool is_partial = is_incomplete(root, since);
         if (is_partial)
                 (void) fprintf(session_notes(&c->s), "This node has changes only since %s. Another node may have older "
                                                      "ones.\n", since);
         if (rows.size > 0 || c->s.style.form == ROWS_JSON)
-                table_show(c, "[\"request\",\"time\",\"rows\",\"what it did\"]", rq_buf_bytes(&rows));
+                table_show(c, c->s.style.form == ROWS_JSON ? "[" HISTORY_COLUMNS ",\"time_with_zone\"]"
+                                                           : "[" HISTORY_COLUMNS "]", rq_buf_bytes(&rows));
         else
                 (void) fprintf(c->s.out, "No request has changed rows %s%s%s%s.\n", c->tables != NULL ? "of " : "",
                                c->tables ?: "", c->tables != NULL ? " " : "",
@@ -516,7 +520,7 @@ static void report_no_changes(control *c, const char *named) {
 /* False: there is nothing that an undo could do, which was reported. */
 static bool is_possible(control *c, const char *named, const json_value *root, const dropped_tables *dropped,
                         bool has_rows) {
-        char since[TIME_BYTES];
+        char since[TIME_TEXT_BYTES];
         if (is_incomplete(root, since)) {
                 session_error_with_code(&c->s, ERROR_GONE,
                                         "nothing was undone: this node has changes only since %s. Ask another node, or "
@@ -560,7 +564,7 @@ void control_undo(control *c, int count, char **words) {
         RQ_CLEANUP(answer_tree_done) answer_tree plan_tree = {0}, tree = {0};
         RQ_CLEANUP(dropped_tables_done) dropped_tables dropped = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf item = {0};
-        char from[TIME_BYTES], to[TIME_BYTES];
+        char from[NUMBER_BYTES], to[NUMBER_BYTES];
         const bool as_json = c->s.style.form == ROWS_JSON;
         const bool is_named = count > 1;
         if (is_named == (c->from != NULL)) {

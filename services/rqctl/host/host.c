@@ -37,7 +37,7 @@ static bool is_there(const char *pattern) {
 }
 
 void control_logs(control *c, int count, char **words) {
-        static const char *const units[] = { "--unit", "rq-*", "--unit", "rq.target", NULL };
+        static const char *const units[] = { "--output", "short-iso", "--unit", "rq-*", "--unit", "rq.target", NULL };
         static const char *const as_json[] = { "--output", "json", "--unit", "rq-*", "--unit", "rq.target", NULL };
         if (!is_there("/run/log/journal/*") && !is_there("/var/log/journal/*"))
                 (void) fputs("This machine has no journal. A node started by rqd logs to the standard error of rqd.\n",
@@ -69,7 +69,7 @@ void control_bundle(control *c, int count, char **words) {
                 return;
         add_output(file, "uname -a");
         add_output(file, "rqd doctor --quick 2>&1");
-        add_output(file, "journalctl --no-pager --lines 5000 --unit 'rq-*' 2>&1");
+        add_output(file, "journalctl --no-pager --output short-iso --lines 5000 --unit 'rq-*' 2>&1");
         if (fclose(file) != 0)
                 session_error(&c->s, "%s: %s", words[1], strerror(errno));
         else

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/cleanup.h"
+#include "base/time_text.h"
 #include "execute/statement.h"
 #include "interpreter/commands.h"
 
@@ -57,7 +58,7 @@ static bool wait_for(double seconds) {
 
 void command_watch(session *s, int count, char **words) {
         RQ_CLEANUP(rq_buf_done) rq_buf sql = {0};
-        char *end = NULL, *end_of_times = NULL, now[64];
+        char *end = NULL, *end_of_times = NULL, now[TIME_TEXT_BYTES];
         const double seconds = count > 1 ? strtod(words[1], &end) : WATCH_S;
         const unsigned long times = count > 2 ? strtoul(words[2], &end_of_times, 10) : 0;
         if ((end != NULL && (end == words[1] || *end != '\0')) || !(seconds > 0 && seconds <= WATCH_S_MAX) ||
@@ -77,10 +78,9 @@ void command_watch(session *s, int count, char **words) {
         for (unsigned long i = 0; times == 0 || i < times; i++) {
                 if (i > 0 && !wait_for(seconds))
                         break;
-                const time_t clock = time(NULL);
-                (void) strftime(now, sizeof now, "%F %T", localtime(&clock));
                 if (s->interactive)
-                        (void) fprintf(s->out, "%s (every %g s, Ctrl-C ends it)\n", now, seconds);
+                        (void) fprintf(s->out, "%s (every %g s, Ctrl-C ends it)\n",
+                                       time_text_write_local(time(NULL), now), seconds);
                 statement_run(s, rq_buf_bytes(&sql));
                 (void) fflush(s->out);
                 if (s->stop || s->abandon)

@@ -11,7 +11,9 @@ import sqlite3
 import subprocess
 import sys
 import tempfile
+import time
 from contextlib import closing
+from datetime import datetime
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -197,6 +199,20 @@ def files_next_to_a_wal(c):
     shutil.rmtree(store)
 
 
+def printed_times_have_a_zone(c):
+    t = Tools(c, started(c))
+    shop, ctl, here = create(t.node, "shop"), ("rqctl", "--database", "shop"), {"TZ": "NST3:30"}
+    time.sleep(1.1)  # times are printed in whole seconds
+    shop.execute(WRITE)
+    shown = max(re.findall(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d-03:30", t.expect(0, "", *ctl, "history", env=here)))
+    c.check(abs(datetime.fromisoformat(shown).timestamp() - time.time()) < 600, "the instant: " + shown)
+    rows = json.loads(t.expect(0, "", *ctl, "history", "--json", env=here))
+    c.check((shown[:19], shown) in [(row["time"], row["time_with_zone"]) for row in rows], f"as JSON: {rows}")
+    elsewhere = {"TZ": "JST-9"}
+    t.expect(0, "n\n0\n", "rqsql", "--database", "shop", "--as-of", shown, "-csv", "-e", "SELECT count(*) AS n FROM t", env=elsewhere)
+    t.expect(0, "1 row change", *ctl, "undo", "--from", shown, "--yes", env=elsewhere)
+
+
 def ways_to_name_it(c):
     t = Tools(c, started(c))
     shop, base, address = create(t.node, "shop"), t.url + "/databases/shop", t.node.address()
@@ -226,7 +242,8 @@ def use_in_the_shell(c):
     c.check([root.values(COUNT), shop.values(COUNT)] == [[1], [2]], "a script continued after a failed .use")
 
 
-TESTS = [lifecycle, commands_follow_the_database, changes_name_the_database, files_next_to_a_wal, ways_to_name_it, use_in_the_shell]
+TESTS = [lifecycle, commands_follow_the_database, changes_name_the_database, files_next_to_a_wal, printed_times_have_a_zone,
+         ways_to_name_it, use_in_the_shell]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
