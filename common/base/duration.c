@@ -20,6 +20,7 @@ static const struct unit {
         { "s", 1000000000 },
         { "m", UINT64_C(60) * 1000000000 },
         { "h", UINT64_C(3600) * 1000000000 },
+        { "d", UINT64_C(86400) * 1000000000 }, /* not in Go */
 };
 
 /* The largest magnitude on the way: that of INT64_MIN. */

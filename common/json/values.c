@@ -101,17 +101,6 @@ rq_err value_count(values *v, const char *key, uint64_t *ret_count) {
         return whole_number(value, ret_count) ? RQ_OK : value_complain(v, key, "must be a whole number, such as 7");
 }
 
-static bool days(const json_t *value, int64_t *ret_ns) {
-        const char *text = json_string_value(value);
-        char *end;
-        if (text == NULL || text[0] < '0' || text[0] > '9')
-                return false;
-        errno = 0;
-        const long number = strtol(text, &end, 10);
-        return errno == 0 && strcmp(end, "d") == 0 &&
-               !__builtin_mul_overflow((int64_t) number, INT64_C(86400) * 1000000000, ret_ns);
-}
-
 rq_err value_duration(values *v, const char *key, uint64_t *ret_us) {
         const json_t *value = find(v, key);
         int64_t ns;
@@ -123,8 +112,7 @@ rq_err value_duration(values *v, const char *key, uint64_t *ret_us) {
                         return value_complain(v, key, "must be a duration with its unit, such as \"30s\" or \"5m\": a "
                                               "bare number means nanoseconds");
                 ns = json_is_integer(value) ? json_integer_value(value) : (int64_t) number;
-        } else if (!json_is_string(value) ||
-                   (rq_duration_parse(rq_bytes_text(json_string_value(value)), &ns) < 0 && !days(value, &ns)) ||
+        } else if (!json_is_string(value) || rq_duration_parse(rq_bytes_text(json_string_value(value)), &ns) < 0 ||
                    ns < 1000000) {
                 return value_complain(v, key, "must be a duration above zero, such as \"30s\", \"5m\" or \"1h30m\"");
         }

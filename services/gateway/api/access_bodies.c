@@ -83,12 +83,9 @@ static char **read_texts(access_order *o, const json_t *object, const char *memb
         return texts;
 }
 
-/* 0: it is no duration. Days are written as 30d. */
+/* 0: it is no duration. */
 static uint64_t lifetime_us(const char *text) {
-        const size_t digits = strspn(text, "0123456789");
         int64_t ns = 0;
-        if (digits > 0 && digits < 8 && strcmp(text + digits, "d") == 0)
-                return strtoull(text, NULL, 10) * DAY_US;
         return rq_duration_parse(rq_bytes_text(text), &ns) >= 0 && ns > 0 ? (uint64_t) ns / 1000 : 0;
 }
 

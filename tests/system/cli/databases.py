@@ -200,7 +200,7 @@ def files_next_to_a_wal(c):
 
 
 def printed_times_have_a_zone(c):
-    t = Tools(c, started(c))
+    t = Tools(c, started(c, "-history-time", "7d"))
     shop, ctl, here = create(t.node, "shop"), ("rqctl", "--database", "shop"), {"TZ": "NST3:30"}
     time.sleep(1.1)  # times are printed in whole seconds
     shop.execute(WRITE)
@@ -208,6 +208,7 @@ def printed_times_have_a_zone(c):
     c.check(abs(datetime.fromisoformat(shown).timestamp() - time.time()) < 600, "the instant: " + shown)
     rows = json.loads(t.expect(0, "", *ctl, "history", "--json", env=here))
     c.check((shown[:19], shown) in [(row["time"], row["time_with_zone"]) for row in rows], f"as JSON: {rows}")
+    t.expect(0, shown, *ctl, "history", "--from", "-1d", env=here)
     elsewhere = {"TZ": "JST-9"}
     t.expect(0, "n\n0\n", "rqsql", "--database", "shop", "--as-of", shown, "-csv", "-e", "SELECT count(*) AS n FROM t", env=elsewhere)
     t.expect(0, "1 row change", *ctl, "undo", "--from", shown, "--yes", env=elsewhere)

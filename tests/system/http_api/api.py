@@ -309,7 +309,7 @@ def pipeline():
         bad("GET", "/?retries=x", None, "retries is not a valid integer"),
         bad("GET", "/nothing?freshness_strict", None, "freshness_strict requires freshness"),
         bad("GET", "/readyz?q=", None, "query parameter not set"),
-        bad("GET", "/db/query?db_timeout=1d", None, "db_timeout is not a valid duration"),
+        bad("GET", "/db/query?db_timeout=1w", None, "db_timeout is not a valid duration"),
         bad("GET", "/db/query?freshness=", None, "freshness is not a valid duration"),
         bad("GET", "/db/query?linearizable_timeout=abc", None,
             "linearizable_timeout is not a valid duration"),

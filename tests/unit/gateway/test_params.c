@@ -76,7 +76,7 @@ static void problems_have_rqlites_words_and_order(void **state) {
         expect_problem("timeout=5&retries=x", "timeout is not a valid duration");
         expect_problem("freshness=x&timeout=x", "timeout is not a valid duration");
         expect_problem("linearizable_timeout=x&freshness=x", "freshness is not a valid duration");
-        expect_problem("db_timeout=1d&linearizable_timeout=x", "db_timeout is not a valid duration");
+        expect_problem("db_timeout=1w&linearizable_timeout=x", "db_timeout is not a valid duration");
         expect_problem("linearizable_timeout", "linearizable_timeout is not a valid duration");
         expect_problem("retries=x&q=", "retries is not a valid integer");
         expect_problem("retries=99999999999999999999", "retries is not a valid integer");

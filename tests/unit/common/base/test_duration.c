@@ -17,6 +17,7 @@ static void test_values_that_go_reads(void **state) {
                 { "5.6s", 5600 * MS }, { "5.s", 5 * SECOND }, { ".5s", 500 * MS }, { "1.004s", 1004 * MS },
                 { "1.00400s", 1004 * MS }, { "100.00100s", 100001 * MS }, { "10ns", 10 }, { "11us", 11000 },
                 { "12\u00b5s", 12000 }, { "12\u03bcs", 12000 }, { "13ms", 13 * MS }, { "15m", 900 * SECOND },
+                { "7d", 604800 * SECOND }, { "-1d12h", -129600 * SECOND }, /* rq's addition */
                 { "16h", 57600 * SECOND }, { "3h30m", 12600 * SECOND }, { "10.5s4m", 250500 * MS },
                 { "-2m3.4s", -123400 * MS }, { "1h2m3s4ms5us6ns", INT64_C(3723004005006) },
                 { "39h9m14.425s", 140954425 * MS }, { "52763797000ns", INT64_C(52763797000) },
@@ -38,7 +39,7 @@ static void test_values_that_go_reads(void **state) {
 
 static void test_texts_that_go_refuses(void **state) {
         static const char *const rows[] = {
-                "", "3", "-", "+", "s", ".", "-.", ".s", "+.s", "1d", "\x85\x85", "hello \xffxyz world", " 1s", "1s ",
+                "", "3", "-", "+", "s", ".", "-.", ".s", "+.s", "1w", "d", "1D", "106752d", "\x85\x85", "hello \xffxyz world", " 1s", "1s ",
                 "1 s", "--1s", "1s-1s",
                 "1x", "1.2.3s", "00", "1e3s", "1S",
                 "9223372036854775810ns", "9223372036854775808ns", "-9223372036854775809ns", "9223372036854776us",
