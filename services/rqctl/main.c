@@ -131,6 +131,6 @@ int main(int argc, char **argv) {
         if (c.help)
                 return show_help(argc, argv);
         int name_words = 0;
-        const control_task *task = task_find(&c.s, argc, argv, &name_words);
+        const control_task *task = task_find(&c, argc, argv, &name_words);
         return task != NULL ? run_task(&c, task, argc - name_words + 1, argv + name_words - 1) : EXIT_OPTIONS;
 }

@@ -179,7 +179,7 @@ static rq_err take_for_bench(const session *s, bench_options *b, int flag) {
 static rq_err take_setting(const session *s, database_options *d, setting_id id) {
         const setting_row *row = &setting_table[id];
         uint64_t value = !row->initial;
-        if (row->type == SETTING_TYPE_LIMIT && !control_read_size(optarg, &value)) {
+        if (row->type == SETTING_TYPE_LIMIT && !control_read_size(s, optarg, &value)) {
                 session_usage_error(s, "%s takes " CONTROL_SIZE_FORM ", not %s", row->flag, optarg);
                 return RQ_EINVAL;
         }

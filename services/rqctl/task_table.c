@@ -242,7 +242,9 @@ static void refuse_command(const session *s, int count, char **words) {
                 suggestion_offer(&close, subcommand);
         }
         const char *other = closest_command(count, words);
-        if (close.best != NULL)
+        if (is_same(words[0], "backup-now") || is_same(words[0], "verify-backup"))
+                session_usage_error(s, "%s is a command of rqd. On a node's machine, run: rqd %s", words[0], words[0]);
+        else if (close.best != NULL)
                 session_usage_error(s, "unknown command %s %s. Did you mean rqctl %s %s?", words[0], words[1], words[0],
                                     close.best);
         else if (list.size > 0)
@@ -253,17 +255,21 @@ static void refuse_command(const session *s, int count, char **words) {
                 session_usage_error(s, "unknown command %s. rqctl --help lists the commands", words[0]);
 }
 
-const control_task *task_find(const session *s, int count, char **words, int *ret_words) {
-        const control_task *c = task_named(count, words, ret_words);
-        const int arguments = c != NULL ? count - *ret_words : 0;
-        if (c != NULL && arguments >= c->least && (c->most < 0 || arguments <= c->most))
-                return c;
-        if (c != NULL)
-                session_usage_error(s, "too %s arguments. Usage: rqctl %s%s%s", arguments < c->least ? "few" : "many",
-                                    c->name, c->arguments[0] != '\0' ? " " : "", c->arguments);
+const control_task *task_find(const control *c, int count, char **words, int *ret_words) {
+        const control_task *task = task_named(count, words, ret_words);
+        const int arguments = task != NULL ? count - *ret_words : 0;
+        if (task != NULL && arguments >= task->least && (task->most < 0 || arguments <= task->most))
+                return task;
+        for (int i = count - 1; i >= 0; i--)
+                if (fleet_refuse_expansion(&c->s, &c->fleet, words[i]))
+                        return NULL;
+        if (task != NULL)
+                session_usage_error(&c->s, "too %s arguments. Usage: rqctl %s%s%s",
+                                    arguments < task->least ? "few" : "many", task->name,
+                                    task->arguments[0] != '\0' ? " " : "", task->arguments);
         else if (count == 0)
-                session_usage_error(s, "missing command. rqctl --help lists the commands");
+                session_usage_error(&c->s, "missing command. rqctl --help lists the commands");
         else
-                refuse_command(s, count, words);
+                refuse_command(&c->s, count, words);
         return NULL;
 }

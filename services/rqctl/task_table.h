@@ -26,7 +26,7 @@ extern const control_task task_table[];
 const control_task *task_named(int count, char **words, int *ret_words);
 
 /* The same, but also checks the number of arguments. NULL after a message. */
-const control_task *task_find(const session *s, int count, char **words, int *ret_words);
+const control_task *task_find(const control *c, int count, char **words, int *ret_words);
 
 /* Whether --database applies. The other tasks concern the cluster or a machine, or name their database themselves. */
 bool task_takes_database(const control_task *task);

@@ -109,6 +109,8 @@ static rq_err set_mode(session *s, const char *name) {
 static rq_err take_word(const session *s, options *o, const char *word) {
         static const char *const statements[] = { "analyze", "reindex", "vacuum", NULL };
         size_t i = 0;
+        if (fleet_refuse_expansion(s, &o->fleet, word))
+                return RQ_EINVAL;
         while (statements[i] != NULL && strcasecmp(word, statements[i]) != 0)
                 i++;
         if (s->http.hosts[0] != NULL || statements[i] != NULL || strchr(".\\", word[0]) != NULL ||

@@ -31,6 +31,14 @@ rq_err fleet_take_patterns(const session *s, const char *text, fleet_options *o)
         return RQ_OK;
 }
 
+bool fleet_refuse_expansion(const session *s, const fleet_options *o, const char *word) {
+        if (o->patterns == NULL || access(o->patterns, F_OK) < 0 || access(word, F_OK) < 0)
+                return false;
+        session_usage_error(s, "the shell has expanded the pattern of --databases to file names (%s, %s). Quote it, "
+                            "as in --databases 'shop-*'", o->patterns, word);
+        return true;
+}
+
 rq_err fleet_take_jobs(const session *s, const char *text, fleet_options *o) {
         char *end;
         const unsigned long jobs = strtoul(text, &end, 10);

@@ -33,6 +33,10 @@ typedef struct fleet_job {
 rq_err fleet_take_patterns(const session *s, const char *text, fleet_options *o);
 rq_err fleet_take_jobs(const session *s, const char *text, fleet_options *o);
 
+/* For a word that the command has no use for. True, after a message: it and the pattern are files, so the shell has
+ * probably expanded an unquoted pattern. */
+bool fleet_refuse_expansion(const session *s, const fleet_options *o, const char *word);
+
 /* Calls work on several threads. It may only read the session, except during its turn. Returns the number of jobs that
  * have run. The others were skipped after Ctrl-C, fleet_stop() or the loss of the cluster.
  * verb: for the progress; NULL shows none. */

@@ -422,6 +422,7 @@ static rq_err use(session *s, wanted *w) {
         if (choose_nodes(s, w, p->origin != PROFILE_OPTION) < 0 ||
             (p->origin != PROFILE_NONE && take_profile(s, w, p) < 0) || choose_login(s, w) < 0)
                 return RQ_EINVAL;
+        s->scheme_is_guessed = p->origin == PROFILE_NONE && !w->scheme && !w->tls;
         if (p->is_elsewhere && !names_node(s, w))
                 s->http.refusal = p->problem;
         return check(s, w);

@@ -98,6 +98,26 @@ void advice_on_statement(session *s, rq_bytes error, rq_bytes sql, char ret_tabl
         say(s, hint);
 }
 
+/* After "there is no role "NAME"". False: no user has that name. */
+static bool advise_on_user(session *s, rq_bytes message) {
+        static const char start[] = "there is no role \"";
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        char name[80] = "", path[128], text[256];
+        const size_t size = strlen(start);
+        if (message.size <= size || memcmp(message.data, start, size) != 0)
+                return false;
+        (void) snprintf(name, sizeof name, "%.*s", (int) (message.size - size), (const char *) message.data + size);
+        name[strcspn(name, "\"")] = '\0';
+        (void) snprintf(path, sizeof path, "access/users/%s", name);
+        http_send(&s->http, &(http_request) { .method = "GET", .path = rq_bytes_text(path) }, &answer);
+        if (answer.status != 200)
+                return false;
+        (void) snprintf(text, sizeof text, "%s is a user, and privileges belong to roles. Pass one of its roles: rqctl "
+                        "user list shows them, and rqctl user roles changes them", name);
+        say(s, text);
+        return true;
+}
+
 void advice_on_refusal(session *s, const http_answer *answer) {
         const rq_bytes message = answer->status == 0 ? rq_bytes_text(answer->problem) : rq_buf_bytes(&answer->body);
         name_list own = {0};
@@ -110,7 +130,10 @@ void advice_on_refusal(session *s, const http_answer *answer) {
         } else if (answer->status == 404 && answer->error == ERROR_NOT_FOUND && message.size == 0 &&
                    s->http.prefix[0] != '\0') {
                 say(s, "a database's URL ends in /databases/NAME/. Any other path is taken as a proxy's prefix");
-        } else {
+        } else if (s->scheme_is_guessed && contains(message, "HTTP request to an HTTPS server")) {
+                say(s, "this directory has no profile. Run the command in the directory that contains "
+                       PROFILE_DEFAULT_DIR "/, or set RQSQL_PROFILE. Without a profile, use a URL with https://");
+        } else if (!takes_advice(s) || !advise_on_user(s, message)) {
                 say(s, hint_for_error(answer->error, message, HINT_FOR_TOOLS));
         }
 }

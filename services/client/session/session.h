@@ -46,6 +46,7 @@ typedef struct session {
         const char *cluster_dir;        /* rqctl's --dir, or NULL */
         bool database_is_in_url;        /* of the command line */
         profile profile;
+        bool scheme_is_guessed;         /* there is no profile, and no option chooses HTTP or HTTPS */
         bool login_is_implied;          /* the credentials are the profile's */
         row_style style;
         char null_text[64], table[256], separator[16], row_end[16]; /* the texts that style points to */

@@ -11,7 +11,7 @@
 #include "status/disk_use.h"
 #include "task/documents.h"
 
-enum { PATH_BYTES = 320, BODY_BYTES = 128 };
+enum { PATH_BYTES = 320, BODY_BYTES = 128, BARE_LIMIT_MIN = 100 * 1000 };
 
 #define COLUMNS "\"name\",\"id\",\"state\",\"size\",\"limit\",\"expires\""
 
@@ -38,7 +38,14 @@ static bool change(control *c, const char *method, const char *name, const char 
         return database_fetch(c, method, name, action, body, r) && reply_needs_words(c, r);
 }
 
-bool control_read_size(const char *text, uint64_t *ret_bytes) {
+/* Scripts pass bytes, but a limit this small was probably meant in a larger unit. */
+static void warn_of_missing_unit(const session *s, const char *text, uint64_t bytes) {
+        if (bytes > 0 && bytes < BARE_LIMIT_MIN && text[strspn(text, "0123456789")] == '\0')
+                session_warning(s, "the limit %s has no unit, so it means %s bytes, and the database can hardly grow. "
+                                "For megabytes, write %sMB", text, text, text);
+}
+
+bool control_read_size(const session *s, const char *text, uint64_t *ret_bytes) {
         static const struct { const char *suffix; uint64_t bytes; } units[] = {
                 { "", 1 },
                 { "kB", 1000 },     { "MB", 1000000 },  { "GB", 1000000000 },
@@ -50,6 +57,7 @@ bool control_read_size(const char *text, uint64_t *ret_bytes) {
                 if (strcmp(text + digits, units[i].suffix) != 0 ||
                     __builtin_mul_overflow(strtoull(text, NULL, 10), units[i].bytes, &bytes) || bytes > INT64_MAX)
                         continue;
+                warn_of_missing_unit(s, text, bytes);
                 *ret_bytes = bytes;
                 return true;
         }
@@ -190,7 +198,7 @@ void control_database_limit(control *c, int count, char **words) {
         char body[BODY_BYTES], text[SIZE_TEXT_BYTES];
         uint64_t bytes = 0;
         (void) count;
-        if (!control_read_size(words[2], &bytes)) {
+        if (!control_read_size(&c->s, words[2], &bytes)) {
                 session_error(&c->s, "the limit must be " CONTROL_SIZE_FORM ", not %s", words[2]);
                 return;
         }

@@ -6,7 +6,8 @@
 
 /* databases.c */
 #define CONTROL_SIZE_FORM "a size such as 500MB or 2GiB, or 0 for no limit"
-bool control_read_size(const char *text, uint64_t *ret_bytes);
+/* Warns of a small number without a unit. */
+bool control_read_size(const session *s, const char *text, uint64_t *ret_bytes);
 void control_database_list(control *c, int count, char **words);
 void control_database_create(control *c, int count, char **words);
 void control_database_fork(control *c, int count, char **words);

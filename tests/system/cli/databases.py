@@ -69,6 +69,7 @@ def lifecycle(c):
     t.expect(0, "", "rqctl", "database", "fork", "shop", "now", "--size-limit", "5MB")
     t.expect(0, "", "rqctl", "database", "fork", "shop", "then", "--as-of", str(index))
     c.check([Base(t.node, name).values(COUNT) for name in ("now", "then")] == [[2], [1]], "the forks' rows")
+    t.expect(0, "it means 500 bytes", "rqctl", "database", "limit", "loose", "500")
     t.expect(0, "1.0 MB", "rqctl", "database", "limit", "loose", "1MB")
     limits = {e["name"]: e.get("size_limit") for e in json.loads(t.expect(0, "", "rqctl", "database", "list", "--json"))["databases"]}
     c.check(limits == {"default": None, "shop": 2 << 30, "loose": 10 ** 6, "now": 5 * 10 ** 6, "then": 2 << 30}, "limits: %s" % limits)

@@ -8,6 +8,7 @@ import re
 import socket
 import subprocess
 import sys
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -98,6 +99,12 @@ COMMANDS = [
     ("owner", ["rqsql", "http://{proxy}/shop", "SELECT 1"], ["ends in /databases/NAME/"]),
     ("owner", ["rqctl", "user", "list"], ["rqctl grant ROLE PERMISSION"]),
     ("admin", ["rqctl", "--database", "shop", "grant", "shpo", "select"], ["rqctl role list"]),
+    ("admin", ["rqctl", "--database", "shop", "grant", "ann", "select"], ["ann is a user", "!role create"]),
+    ("admin", ["rqctl", "database", "urls", "--databases", "shop-ann.token", "shop-bob.token"], ["Quote it"]),
+    ("admin", ["rqctl", "--databases", "shop-ann.token", "shop-bob.token", "database", "urls"], ["Quote it"]),
+    ("admin", ["rqsql", "--databases", "shop-ann.token", "shop-bob.token", "SELECT 1"], ["Quote it"]),
+    ("admin", ["rqctl", "backup-now"], ["rqd backup-now"]),
+    ("admin", ["rqctl", "verify-backup"], ["rqd verify-backup"]),
     ("admin", ["rqctl", "token", "create", "nobody", "--expires", "1d"], ["rqctl user list"]),
     ("admin", ["rqctl", "database", "create", "shop"], ["rqctl database list"]),
     ("admin", ["rqctl", "database", "undrop", "shop2"], ["rqctl database list"]),
@@ -128,9 +135,12 @@ def set_up(c):
     for command in (["rqctl", "database", "create", "blog"], [*SHOP, "CREATE TABLE orders(id INTEGER PRIMARY KEY)"],
                     ["rqsql", "--database", "blog", "CREATE TABLE posts(x)"], ["rqctl", "role", "create", "reader"],
                     ["rqctl", "--database", "shop", "grant", "reader", "select"], ["rqctl", "user", "create", "reader", "--role", "reader", "--no-password"],
+                    ["rqctl", "user", "create", "ann", "--role", "reader", "--no-password"],
                     ["rqctl", "--json", "token", "create", "reader", "--expires", "1d"]):
         done = run(c, node, guide_form.administrator(node), *command)
         c.need(done.returncode == 0, f"{command}: {done.stderr}")
+    for name in ("shop-ann.token", "shop-bob.token"):  # what a shell expands shop-* to
+        Path(node.work_dir, name).touch()
     return node, {"owner": created["owner"]["token"], "reader": json.loads(done.stdout)["token"]}
 
 

@@ -45,6 +45,7 @@ def which_profile_applies(c):
     for options in ("", f"-H 127.0.0.1:{c.port}", f"-c cluster/clients-ca.pem -p {c.port}"):
         c.expect(0, "admin (file)", f"rqctl {options} whoami")
     c.expect(0, "admin (file)", "rqctl whoami", cwd="cluster/n1", RQSQL_PROFILE=str(profile))
+    c.expect(1, "this directory has no profile", f"rqctl -H 127.0.0.1:{c.port} status", cwd="cluster/n1")
     c.expect(0, "admin (file)", "rqctl --dir .. whoami", cwd="cluster/n1", RQSQL_PROFILE="missing", RQLITE_HOST=f"http://127.0.0.1:{c.port}")
     c.expect(0, "admin (file)", f"rqctl --profile {profile} -H localhost:{c.port} whoami")
     c.expect(0, "proxy (file)", "rqctl -u proxy --password-file cluster/rq-proxy/proxy.password whoami")
