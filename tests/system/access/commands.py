@@ -42,6 +42,7 @@ def the_page(c):
     reader.env.update(RQLITE_HOST="http://%s@%s" % (ADMIN, reader.address), RQSQL_PASSWORD=ADMIN_PASSWORD)
     reader.addresses["localhost:4000"] = reader.address
     *examples, enable = blocks("docs/access.md")
+    reader.run("rqctl database create shop")  # as the guide does
     for _, block in (enable, *examples):
         command, shown = re.fullmatch(r"((?:[^#].*\n)+)((?:# .*\n)*)", block).groups()
         output = reader.run(command)

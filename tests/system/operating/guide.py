@@ -153,11 +153,10 @@ def common_limits(reader):
 
 def databases(reader):
     reader.c.check(reader.run("rqsql .tables") == "", "the manual leaves the default database alone")
-    reader.run("rqctl database drop shop --yes")
     for _, block in blocks("docs/databases.md"):
         if not is_for_customers(block):
             reader.run(block)
-    columns = [reader.run(f"rqsql --database {name} -list 'PRAGMA table_info(orders)'").count("price") for name in ("shop", "rehearsal")]
+    columns = [reader.run(f"rqsql --database {name} -list 'PRAGMA table_info(posts)'").count("author") for name in ("blog", "rehearsal")]
     reader.c.check(columns == [0, 1], f"the migration changes only the fork: {columns}")
 
 

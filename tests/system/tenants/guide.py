@@ -37,8 +37,7 @@ def the_page(c):
             output = reader.run(block.replace("-u admin", '-u "admin:$RQSQL_PASSWORD"').replace("?", "?once&from=0&"))
             c.check(re.search('"database":"shop-ann".*"item":"pen"', output), "the stream: " + output)
         elif "--as-of" in block:
-            index = shop.sql("DELETE FROM orders", params="raft_index")["raft_index"]
-            reader.run(block.replace("-1h", str(index - 1)))
+            reader.run(block)
             c.check(shop.rows("SELECT item FROM orders") == [("pen",)], "the restore")
         elif "\n# " in block:
             reader.run_block(block)
