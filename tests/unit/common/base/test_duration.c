@@ -39,9 +39,9 @@ static void test_values_that_go_reads(void **state) {
 
 static void test_texts_that_go_refuses(void **state) {
         static const char *const rows[] = {
-                "", "3", "-", "+", "s", ".", "-.", ".s", "+.s", "1w", "d", "1D", "106752d", "\x85\x85", "hello \xffxyz world", " 1s", "1s ",
+                "", "3", "-", "+", "s", ".", "-.", ".s", "+.s", "1w", "\x85\x85", "hello \xffxyz world", " 1s", "1s ",
                 "1 s", "--1s", "1s-1s",
-                "1x", "1.2.3s", "00", "1e3s", "1S",
+                "d", "1D", "106752d", "1x", "1.2.3s", "00", "1e3s", "1S",
                 "9223372036854775810ns", "9223372036854775808ns", "-9223372036854775809ns", "9223372036854776us",
                 "3000000h", "9223372036854775.808us", "9223372036854ms775us808ns", "99999999999999999999s", "2562048h",
         };
