@@ -9,6 +9,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import named_form
 from cli.shell import Shell, Terminal
 
 ROWS = "INSERT INTO t VALUES(1, 'a,b', 'x', x'00ff'), (2, NULL, '', NULL), (3, 'tab' || char(9) || 'line' || char(10) || 'back\\slash \"q\"', '\\N', 'x''00''');\n"
@@ -22,6 +23,11 @@ def shell_of(case, *flags):
     s = Shell(os.path.join(os.path.dirname(case.args.rqd), "rqsql"), node, node.work_dir)
     s.run("CREATE TABLE t(id INTEGER, name TEXT, v TEXT, b BLOB);\n" + ROWS)
     return s
+
+
+def copied(rows):
+    """The result of loading rows with \\copy."""
+    return f"COPY {rows} (database: {named_form.NAME})\n" if named_form.is_on else f"COPY {rows}\n"
 
 
 def has(s, name, text):
@@ -99,7 +105,7 @@ def files_of_windows(case):
     with open(os.path.join(s.folder, "old.csv"), "w", encoding="latin-1") as f:
         f.write("id,name\n1,Zoë\n")
     code, out, err = s.run("CREATE TABLE x(id INTEGER, name TEXT);\n\\copy x from excel.csv csv\nSELECT name FROM x WHERE id = 1;\n", "-m", "csv")
-    case.check((code, out, err) == (0, "name\nZoë\n", "COPY 2\n"), "\\copy leaves out the byte order mark: %d %r %r" % (code, out, err))
+    case.check((code, out, err) == (0, "name\nZoë\n", copied(2)), "\\copy leaves out the byte order mark: %d %r %r" % (code, out, err))
     code, out, err = s.run(".import old.csv old\n")
     case.check(code == 1 and " encoding=latin1 " in err, "advice that can be typed: %d %r" % (code, err))
     code, out, err = s.run(".import --csv old.csv old encoding=latin1\nSELECT * FROM old;\n.import --skip x old.csv old\n.import --ascii old.csv old\n.import --csv old.csv\n", "-m", "csv")
@@ -157,7 +163,7 @@ def copies(case):
     for line in ("rows.csv csv header", "'rows.txt'", "program 'cat rows.txt'"):
         code, out, err = s.run("DROP TABLE IF EXISTS u;\nCREATE TABLE u(id INTEGER, name TEXT, v TEXT, b BLOB);\n\\copy u from %s\n"
                                "SELECT count(*) AS n FROM (SELECT id, quote(name), quote(v), quote(b) FROM t INTERSECT SELECT id, quote(name), quote(v), quote(b) FROM u);\n" % line, "-m", "csv")
-        case.check((code, out, err) == (0, "n\n3\n", "COPY 3\n"), "the same rows from %s: %d %r %r" % (line, code, out, err))
+        case.check((code, out, err) == (0, "n\n3\n", copied(3)), "the same rows from %s: %d %r %r" % (line, code, out, err))
     code, out, err = s.run("CREATE TABLE d(a INTEGER PRIMARY KEY, b TEXT DEFAULT 'none', c);\n\\copy d(c, a) from stdin\nx\t7\n\\N\t8\n\\.\n\\copy d(a) from stdin csv header\nanything\n9\n\\.\nSELECT * FROM d;\nSELECT nope;\n", "-m", "csv")
     case.check(code == 1 and out == "a,b,c\n7,none,x\n8,none,\n9,none,\n" and "stdin:11: Error: no such column: nope" in err, "columns, from the lines behind the command: %d %r %r" % (code, out, err))
 
