@@ -114,6 +114,27 @@ rq_err inventory_read_names(inventory *v, const fetch_source *source, rq_buf *pr
         return r < 0 ? r : list_fulls(v);
 }
 
+rq_err inventory_check_listed(const fetch_source *source, const char *name, rq_buf *problem) {
+        RQ_CLEANUP(inventory_done) inventory v = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf why = {0};
+        if (strcmp(name, source->key) == 0) /* a restore asks for the configured name itself */
+                return RQ_OK;
+        const rq_err r = inventory_read_names(&v, source, &why);
+        for (size_t i = 0; r >= 0 && i < v.full_count; i++)
+                if (strcmp(v.fulls[i].key, name) == 0)
+                        return RQ_OK;
+        (void) rq_buf_printf(problem, "a restore would not find it, because %s: ",
+                             r < 0 || v.list_error < 0 ? "the location cannot be listed"
+                                                       : "the store does not list it. Use a plain \"path\" or "
+                                                         "\"name\", such as backups/db.sqlite.gz");
+        if (r < 0)
+                return pass_on(r, &why, problem);
+        if (v.list_error < 0)
+                return pass_on(v.list_error, &v.list_problem, problem);
+        (void) object_place_text(source->place, name, problem);
+        return RQ_ENOENT;
+}
+
 const full_backup *inventory_newest_full(const inventory *v) {
         for (size_t i = v->full_count; i-- > 0;)
                 if (v->fulls[i].kind != FULL_KEPT && v->fulls[i].kind != FULL_PARTIAL)

@@ -49,6 +49,10 @@ rq_err inventory_read_stamped(inventory *v, const fetch_source *source, rq_buf *
 rq_err inventory_read_names(inventory *v, const fetch_source *source, rq_buf *problem);
 void inventory_done(inventory *v);
 
+/* Whether a restore from source finds the full backup `name`. Errors, with a sentence: RQ_ENOENT, and those of
+ * object_head() and object_list(). */
+rq_err inventory_check_listed(const fetch_source *source, const char *name, rq_buf *problem);
+
 /* Reads the backup's own metadata if it was guessed. Errors: those of object_head(). */
 rq_err inventory_confirm(const inventory *v, full_backup *f, rq_buf *problem);
 /* Enters a backup's owner, timeline and id in a cache. Errors: RQ_ENOMEM. */

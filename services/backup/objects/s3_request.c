@@ -105,6 +105,8 @@ typedef struct known_code {
         const char *remedy;
 } known_code;
 
+#define PATH_REMEDY "; correct \"path\": this store accepts no \"//\", \"./\" or \"../\" in it"
+
 /* Servers differ in the HTTP status of some. */
 static const known_code codes[] = {
         { "NoSuchKey", RQ_ENOENT, "" },
@@ -117,6 +119,8 @@ static const known_code codes[] = {
         { "InvalidToken", RQ_EACCES, "; the session token is wrong" },
         { "AuthorizationHeaderMalformed", RQ_EIO, "; check \"region\"" },
         { "AccessDenied", RQ_EACCES, "; the access key lacks permission for this operation" },
+        { "XMinioInvalidObjectName", RQ_ECONFIG, PATH_REMEDY },
+        { "XMinioInvalidResourceName", RQ_ECONFIG, PATH_REMEDY },
         { "QuotaExceeded", RQ_ENOSPC, "" },
         { "XMinioStorageFull", RQ_ENOSPC, "" },
         { "XMinioAdminBucketQuotaExceeded", RQ_ENOSPC, "" },

@@ -321,14 +321,95 @@ static rq_err list_page(s3_store *store, const char *prefix, rq_buf *token, obje
         return r;
 }
 
-static rq_err list_objects(object_store *store, const char *prefix, object_found_fn *on_object, void *arg,
-                           rq_buf *problem) {
+static rq_err list_pages(s3_store *store, const char *prefix, object_found_fn *on_object, void *arg, rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf token = {0};
         rq_err r;
         do
-                r = list_page((s3_store *) store, prefix, &token, on_object, arg, problem);
+                r = list_page(store, prefix, &token, on_object, arg, problem);
         while (r >= 0 && token.size > 0);
         return r;
+}
+
+/* Amazon stores the key "/a/b" as it is. MinIO stores it as "a/b" and reads it by both names, but lists it only as
+ * "a/b". So a prefix that finds nothing is tried again in its normalized form. The results count only if they can be
+ * read by the given form too: otherwise they belong to another location. */
+typedef struct alias_listing {
+        object_store *store;
+        rq_bytes given, normalized; /* the directory of the prefix, with its last slash */
+        object_found_fn *on_object;
+        void *arg;
+        rq_buf *problem;
+        bool has_reported, needs_proof;
+} alias_listing;
+
+/* Drops leading and doubled slashes. */
+static rq_err normalize(rq_bytes directory, rq_buf *out) {
+        rq_err r = RQ_OK;
+        for (size_t i = 0; r >= 0 && i < directory.size; i++)
+                if (directory.data[i] != '/' || (i > 0 && directory.data[i - 1] != '/'))
+                        r = rq_buf_append(out, directory.data + i, 1);
+        return r;
+}
+
+/* RQ_ENOENT: it is missing, or may not be read. */
+static rq_err check_readable(const alias_listing *l, const char *key) {
+        const size_t said = l->problem->size;
+        object_meta meta;
+        const rq_err r = head(l->store, key, &meta, l->problem);
+        if (r != RQ_ENOENT && r != RQ_EACCES)
+                return r;
+        l->problem->size = said;
+        return RQ_ENOENT;
+}
+
+static bool begins_with(const char *key, rq_bytes start) {
+        return strncmp(key, (const char *) start.data, start.size) == 0;
+}
+
+/* Reports an object by the given form of its directory. RQ_ENOENT ends the listing of another location. */
+static rq_err on_alias(void *arg, const char *listed, const object_meta *meta) {
+        alias_listing *l = arg;
+        RQ_CLEANUP(rq_buf_done) rq_buf key = {0};
+        const rq_bytes form = begins_with(listed, l->given) ? l->given : l->normalized;
+        if (!begins_with(listed, form))
+                return RQ_OK;
+        rq_err r = rq_buf_printf(&key, "%.*s%s", (int) l->given.size, (const char *) l->given.data, listed + form.size);
+        if (r >= 0 && l->needs_proof && (r = check_readable(l, (const char *) key.data)) == RQ_ENOENT) {
+                r = check_readable(l, listed);
+                return r == RQ_ENOENT ? RQ_OK /* retention has just deleted it */ : r < 0 ? r : RQ_ENOENT;
+        }
+        if (r < 0)
+                return r;
+        l->needs_proof = false;
+        l->has_reported = true;
+        return l->on_object(l->arg, (const char *) key.data, meta);
+}
+
+static rq_err list_objects(object_store *store, const char *prefix, object_found_fn *on_object, void *arg,
+                           rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf other = {0};
+        const char *slash = strrchr(prefix, '/'), *name = slash != NULL ? slash + 1 : prefix;
+        alias_listing l = { .store = store, .given = rq_bytes_of(prefix, (size_t) (name - prefix)),
+                            .on_object = on_object, .arg = arg, .problem = problem };
+        rq_err r = normalize(l.given, &other);
+        const size_t normalized_size = other.size, said = problem->size;
+        if (r >= 0)
+                r = rq_buf_printf(&other, "%s", name);
+        if (r < 0)
+                return r;
+        if (normalized_size == l.given.size)
+                return list_pages((s3_store *) store, prefix, on_object, arg, problem);
+        l.normalized = rq_bytes_of(other.data, normalized_size);
+        r = list_pages((s3_store *) store, prefix, on_alias, &l, problem);
+        if (l.has_reported || (r < 0 && r != RQ_ECONFIG)) /* MinIO refuses a prefix with a doubled slash */
+                return r;
+        problem->size = said;
+        l.needs_proof = true;
+        r = list_pages((s3_store *) store, (const char *) other.data, on_alias, &l, problem);
+        if (l.has_reported || (r != RQ_ENOENT && r != RQ_EACCES))
+                return r;
+        problem->size = said; /* a policy may allow only the given prefix */
+        return RQ_OK;
 }
 
 /* --- versions ------------------------------------------------------------------------------------------- */

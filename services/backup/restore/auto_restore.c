@@ -204,8 +204,8 @@ static void fetch(auto_restore *a) {
         a->since_us = rq_clock_mono_us();
         if (a->problem[0] == '\0') /* else it was said, and fail() says what comes of the others now and then */
                 rq_log_info("Automatic restore: this node leads a new cluster, fetching %s", a->o.key);
-        rq_err r = fetch_thread_new(a->o.loop, &source, a->path, &a->request, a->o.timeout_us, on_fetched, a,
-                                    &a->fetch);
+        const fetch_wish wish = { .choice = &a->request };
+        rq_err r = fetch_thread_new(a->o.loop, &source, a->path, wish, a->o.timeout_us, on_fetched, a, &a->fetch);
         if (r < 0)
                 fail(a, rq_err_text(r));
 }

@@ -8,7 +8,7 @@
 struct fetch_thread {
         fetch_source source;
         const char *path;
-        const choice_request *request;
+        fetch_wish wish;
         void (*on_done)(void *arg, const fetch_result *result);
         void *arg;
         rq_wake done;
@@ -29,7 +29,7 @@ static rq_err choose(fetch_thread *t) {
         backup_choice choice;
         rq_err r = inventory_read(&all, &t->source, &t->problem);
         if (r >= 0)
-                r = backup_choose(&all, t->request, &choice, &t->warning, &t->problem);
+                r = backup_choose(&all, t->wish.choice, &choice, &t->warning, &t->problem);
         if (r < 0)
                 return r;
         if (all.list_error < 0 && t->warning.size == 0)
@@ -41,9 +41,8 @@ static rq_err choose(fetch_thread *t) {
 
 static void *run(void *arg) {
         fetch_thread *t = arg;
-        t->error = t->request != NULL ? choose(t) : RQ_OK;
-        if (t->key != NULL)
-                t->source.key = t->key;
+        t->error = t->wish.choice != NULL ? choose(t) : inventory_check_listed(&t->source, t->wish.name, &t->problem);
+        t->source.key = t->key ?: t->wish.name ?: t->source.key;
         if (t->error >= 0)
                 t->error = fetch_database(&t->source, t->path, &t->stop, &t->fetched, &t->problem);
         rq_wake_signal(&t->done);
@@ -76,7 +75,7 @@ static void on_wake(void *arg) {
         t->on_done(t->arg, &result);
 }
 
-rq_err fetch_thread_new(rq_loop *loop, const fetch_source *source, const char *path, const choice_request *request,
+rq_err fetch_thread_new(rq_loop *loop, const fetch_source *source, const char *path, fetch_wish wish,
                         uint64_t timeout_us, void (*on_done)(void *arg, const fetch_result *result), void *arg,
                         fetch_thread **ret_thread) {
         fetch_thread *t = calloc(1, sizeof *t);
@@ -85,7 +84,7 @@ rq_err fetch_thread_new(rq_loop *loop, const fetch_source *source, const char *p
         t->source = *source;
         t->source.store = NULL;
         t->path = path;
-        t->request = request;
+        t->wish = wish;
         t->on_done = on_done;
         t->arg = arg;
         t->done.fd = -1;

@@ -15,10 +15,16 @@ typedef struct fetch_result {
         fetched fetched;
 } fetch_result;
 
-/* source->store isn't used: the thread has one of its own. request: how to choose the object; NULL: it is source->key.
+/* Which backup to fetch: one of the two is set. */
+typedef struct fetch_wish {
+        const choice_request *choice;
+        const char *name; /* it must be among those that a restore finds */
+} fetch_wish;
+
+/* source->store isn't used: the thread has one of its own. source->key is the configured name.
  * path: where the database file comes to be. All is borrowed until it is freed. on_done: once, then only
  * fetch_thread_free() may follow, not from there. */
-rq_err fetch_thread_new(rq_loop *loop, const fetch_source *source, const char *path, const choice_request *request,
+rq_err fetch_thread_new(rq_loop *loop, const fetch_source *source, const char *path, fetch_wish wish,
                         uint64_t timeout_us, void (*on_done)(void *arg, const fetch_result *result), void *arg,
                         fetch_thread **ret_thread);
 void fetch_thread_stop(fetch_thread *t);          /* it ends soon, with RQ_ECANCELED */

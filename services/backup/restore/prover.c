@@ -3,7 +3,6 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -12,6 +11,7 @@
 #include "log/log_fields.h"
 #include "restore/fetch_thread.h"
 #include "restore/proof.h"
+#include "time/restore_time.h"
 
 #define FILE_NAME "proof.part"
 
@@ -77,9 +77,10 @@ static void on_turn(void *arg) {
         p->current = p->next;
         p->next.key[0] = '\0';
         p->begun_us = rq_clock_mono_us();
-        const fetch_source source = { .place = &p->target->place, .key = p->current.key,
+        const fetch_source source = { .place = &p->target->place, .key = p->target->key,
                                       .key_file = p->target->encryption_key_file, .scratch = true };
-        const rq_err r = fetch_thread_new(p->loop, &source, p->path, NULL, 0, on_fetched, p, &p->fetch);
+        const fetch_wish wish = { .name = p->current.key };
+        const rq_err r = fetch_thread_new(p->loop, &source, p->path, wish, 0, on_fetched, p, &p->fetch);
         if (r < 0) {
                 tell(p, r, rq_err_text(r));
                 p->current.key[0] = '\0';
@@ -129,11 +130,9 @@ prover *prover_free(prover *p) {
 }
 
 void prover_put_status(const prover *p, json_t *to) {
-        char text[40] = "0001-01-01T00:00:00Z"; /* as rqlite says never */
-        const time_t seconds = (time_t) (p->last_wall_us / 1000000);
-        struct tm utc;
-        if (p->last_wall_us > 0 && gmtime_r(&seconds, &utc) != NULL)
-                (void) strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
+        char text[UTC_TEXT_BYTES] = "0001-01-01T00:00:00Z"; /* as rqlite says never */
+        if (p->last_wall_us > 0)
+                (void) utc_text(p->last_wall_us, text);
         (void) json_object_set_new(to, "last_proof_time", json_string(text));
         (void) json_object_set_new(to, "last_proof_object", json_string(p->last_key));
         (void) json_object_set_new(to, "last_proof_error", json_string(p->last_error));

@@ -1,6 +1,6 @@
-/* Proves each backup that this node has made: fetches it back, restores it to a scratch file, checks that, and
- * compares its content with what was uploaded. One at a time; of those that wait, the newest. The loop's, but for a
- * thread of its own. The outcome is logged, and told in /status and the metrics. */
+/* Proves each backup that this node has made: finds it as a restore would, fetches it to a scratch file, checks that,
+ * and compares its content with what was uploaded. One at a time; of those that wait, the newest. The loop's, but for
+ * a thread of its own. The outcome is logged, and told in /status and the metrics. */
 #ifndef RQ_BACKUP_PROVER_H
 #define RQ_BACKUP_PROVER_H
 

@@ -10,6 +10,7 @@ import os
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import tempfile
 import time
@@ -179,6 +180,18 @@ def nothing_goes_before_a_later_copy_is_proven(c):
     wait_for("a copy that is, and both others to go", STORED, lambda: copied().get("removed", 0) >= 2, 0.05)
 
 
+def a_backup_that_is_not_listed_fails_verification(c):
+    """A restore finds a backup with a timestamp only in the listing."""
+    node, = c.cluster(1, continuous=False, timestamp=True)
+    execute(node, "CREATE TABLE t(v)")
+    for answer, words in (((200, [], "<ListBucketResult></ListBucketResult>"), "does not list it"),
+                          ((403, [], "<Error><Code>AccessDenied</Code></Error>"), "cannot be listed"), (None, "")):
+        c.proxy.faults = [Fault("list-type=2", times=ALL, answer=answer)] if answer else []
+        c.need(subprocess.run([c.args.rqd, "backup-now", node.data_dir], capture_output=True, check=False, timeout=120).returncode == 0, "a backup")
+        wait_for("the verdict %r" % words, STORED, lambda w=words: w in (e := c.backups(node)["last_proof_error"]) and bool(e) == bool(w), 0.05)
+        c.check((b"backup_unproven" in ask(node, "GET", "/status?key=alarms").body) == bool(words), "the alarm")
+
+
 def a_silent_store_holds_no_stop_up(c):
     """Amid the copy of another cluster's backup, and amid an upload."""
     for part in ("GET /backups/%s " % c.key, "PUT /backups/"):
@@ -251,7 +264,7 @@ def a_rebuilt_cluster_in_google_storage(c):
 
 
 TESTS = [killed_at_each_step, faults_of_every_kind, a_gap_is_told, nothing_goes_before_a_later_copy_is_proven, a_silent_store_holds_no_stop_up, a_silent_store_is_told, what_a_store_wants_is_learned_once,
-         what_was_put_there_by_hand_is_kept, *rebuilt_cluster.IN_ANY_STORE, a_rebuilt_cluster_in_google_storage]
+         a_backup_that_is_not_listed_fails_verification, what_was_put_there_by_hand_is_kept, *rebuilt_cluster.IN_ANY_STORE, a_rebuilt_cluster_in_google_storage]
 
 
 def main():

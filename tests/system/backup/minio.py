@@ -59,10 +59,10 @@ class Case(cases.Case):
         self.server.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def config(self, **more):
+    def config(self, key="db.sqlite", **more):
         path = os.path.join(self.folder, "backup.json")
         with open(path, "w", encoding="utf-8") as f:
-            json.dump({"version": 1, "type": "s3", "interval": "1h", **more, "sub": {"endpoint": self.url, "force_path_style": True, "bucket": "backups", "path": "db.sqlite", **KEYS}}, f)
+            json.dump({"version": 1, "type": "s3", "interval": "1h", **more, "sub": {"endpoint": self.url, "force_path_style": True, "bucket": "backups", "path": key, **KEYS}}, f)
         return path
 
     def run(self, *words):
@@ -70,6 +70,10 @@ class Case(cases.Case):
 
     def names(self):
         return [o["Key"] for o in self.s3.list_objects_v2(Bucket="backups").get("Contents", [])]
+
+
+def status_of(node):
+    return json.loads(ask(node, "GET", "/status?key=auto_backups").body)
 
 
 def a_large_database(case):
@@ -143,8 +147,49 @@ def a_continuous_backup_of_named_databases(case):
     case.check(done.returncode == 0, "a backup that ends in a log segment is verified: %s" % done)
 
 
+def paths_that_minio_normalizes(case):
+    """MinIO stores "/a/b" as "a/b", and lists nothing for the prefix "/a/"."""
+    for i, key in enumerate(("/lead/db.gz", "/top.gz", "//two//db.gz")):
+        config = case.config(key, interval="300ms", timestamp=True, continuous=True, retention={"count": 2})
+        node = case.node("n%d" % i, "-auto-backup", config)
+        node.wait_ready()
+        execute(node, "CREATE TABLE t(v)")
+        for _ in range(3):
+            index = execute(node, "INSERT INTO t VALUES(1)", params="raft_index")["raft_index"]
+            wait_for("a backup of " + key, 30, lambda n=node, i=index: int(status_of(n)["last_index"]) >= i, 0.1)
+            time.sleep(1.1)     # a name holds whole seconds
+        wait_for("retention", 30, lambda: sum(".continuous/" not in name for name in case.names()) == 2, 0.1)
+        wait_for("the continuous backup's verification", 30, lambda n=node: status_of(n)["continuous"].get("proven_index"), 0.1)
+        case.check(status_of(node)["last_proof_error"] == "" and node.stop() == 0, "%s is verified" % key)
+        case.check(case.run("verify-backup", config).returncode == 0 and "Cluster " in case.run("restore", "--from", config, "--list").stdout, "%s is listed" % key)
+        copy = os.path.join(case.folder, "copy%d.db" % i)
+        done = case.run("restore", "--from", config, "--latest", "--to", copy)
+        case.need(done.returncode == 0 and "continuous" in done.stdout, "%s is restored: %s" % (key, done))
+        with contextlib.closing(sqlite3.connect(copy)) as db:
+            case.check(db.execute("SELECT count(*) FROM t").fetchall() == [(3,)], "with all rows")
+        new = case.node("new%d" % i, "-auto-restore", case.config(key, continue_on_failure=True))
+        new.wait_ready()
+        case.check(query(new, "SELECT count(*) FROM t") == [(3,)] and new.stop() == 0, "-auto-restore finds %s" % key)
+        for name in case.names():
+            case.s3.delete_object(Bucket="backups", Key=name)
+
+
+def paths_that_minio_refuses(case):
+    for i, key in enumerate(("./db.gz", "a//db.gz", "a/../db.gz")):
+        node = case.node("n%d" % i, "-auto-backup", case.config(key, timestamp=True))
+        node.wait_ready()
+        execute(node, "CREATE TABLE t(v)")
+        done = case.run("backup-now", node.data_dir)
+        case.check(done.returncode != 0 and 'correct "path"' in done.stderr and node.stop() == 0, "%s is reported: %s" % (key, done))
+    node = case.node("root", "-auto-backup", case.config("/", timestamp=True))
+    node.wait_ready()
+    execute(node, "CREATE TABLE t(v)")
+    case.need(case.run("backup-now", node.data_dir).returncode == 0, "MinIO accepts the name with a timestamp")
+    wait_for("its verification to fail, as a restore does", 30, lambda: 'correct "path"' in status_of(node)["last_proof_error"], 0.1)
+
+
 PACKAGE = "minio-server=2025.01.20.14.49.07"
-TESTS = [a_large_database, versions_and_retention, a_continuous_backup_of_named_databases]
+TESTS = [a_large_database, versions_and_retention, a_continuous_backup_of_named_databases, paths_that_minio_normalizes, paths_that_minio_refuses]
 
 
 def run():

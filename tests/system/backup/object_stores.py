@@ -139,6 +139,19 @@ def check_s3(s):
     s.t.check(any("uploadId" in line for line in s.lines("DELETE")), "parts that were given up are removed")
 
 
+def check_leading_slash(s):
+    """Amazon keeps it, so "/lead/" and "lead/" are two locations. minio.py has a store that drops it."""
+    config = s.config("s3")
+    s.works(config, "put", "lead/other", content=b"x")
+    s.t.check(objects_in(s.works(config, "list", "/lead/")) == [], "the objects of another location are not listed")
+    s.works(config, "put", "/lead/own", content=b"x")
+    found = [o["key"] for o in objects_in(s.works(config, "list", "/lead/"))]
+    s.t.check(found == ["/lead/own"], "its own are: %s" % found)
+    s.proxy.faults = [Fault("prefix=none", answer=(403, [], "<Error><Code>AccessDenied</Code></Error>"))]
+    s.t.check(objects_in(s.works(config, "list", "/none/")) == [], "a policy may allow only the given prefix")
+    s.proxy.faults = []
+
+
 def check_parts(s):
     """Cloudflare wants parts of one size, Scaleway at most 1000 of them: so their size depends on what an object may become."""
     config, content = s.config("s3"), os.urandom(40 * MIB)
@@ -419,7 +432,7 @@ def in_own_network():
 
 
 CHECKS = {check.__name__.removeprefix("check_"): check for check in (
-    check_s3, check_parts, check_odd_names, check_tls, check_refusals, check_faults, check_credentials, check_google, check_folder, check_encryption, check_memory, check_versions)}
+    check_s3, check_leading_slash, check_parts, check_odd_names, check_tls, check_refusals, check_faults, check_credentials, check_google, check_folder, check_encryption, check_memory, check_versions)}
 # These configure both endpoint and keys, so the program has no default address to fall back on.
 SELF_CONTAINED = ("s3", "tls", "folder", "encryption")
 
