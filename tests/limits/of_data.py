@@ -102,7 +102,7 @@ def tables_of_a_backup(c):
     write(node, *("CREATE TABLE %s AS SELECT 1 AS x" % name for name in names), params="&transaction")
     dump = get(node, "/db/backup?fmt=sql&tables=" + ",".join(names[:1000]))
     c.equal("tables and rows in the dump", (dump.body.count(b"CREATE TABLE"), dump.body.count(b"INSERT INTO")), (1000, 1000))
-    c.refused("1001 tables", get(node, "/db/backup?fmt=sql&tables=" + ",".join(names)), 503)
+    c.refused("1001 tables", get(node, "/db/backup?fmt=sql&tables=" + ",".join(names)), 503, "at most 1000 tables: split the list")
 
 
 def retained_changes(c):

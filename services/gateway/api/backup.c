@@ -1,7 +1,9 @@
 /* GET /db/backup: a copy of the database as the store makes it, passed on as it
  * comes; compressed here if that is asked for. GET /dump is libSQL's name for fmt=sql. */
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "backup_limits.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/backend.h"
@@ -28,25 +30,21 @@ static Rq__Backup__Format format_of(const params *p) {
         return p->vacuum ? RQ__BACKUP__FORMAT__VACUUM : RQ__BACKUP__FORMAT__BINARY; /* an unknown format, too */
 }
 
-/* Splits a list of names at its commas. The names are borrowed; there is room for one more than
- * there are commas. */
+/* Splits a list of names at its commas. Returns their number. names: receives them, borrowed; NULL: only counts. */
 static size_t split_tables(rq_bytes text, ProtobufCBinaryData *names) {
         size_t count = 0;
         for (rq_bytes rest = text; rest.size > 0;) {
                 const rq_bytes name = field_trim(field_take(&rest, ','));
-                if (name.size > 0)
-                        names[count++] = (ProtobufCBinaryData) { .data = (uint8_t *) (uintptr_t) name.data,
-                                                                .len = name.size };
+                if (name.size > 0 && names != NULL)
+                        names[count] = (ProtobufCBinaryData) { name.size, (uint8_t *) (uintptr_t) name.data };
+                count += name.size > 0;
         }
         return count;
 }
 
 static rq_err put_backup(rq_buf *out, const params *p) {
         Rq__Backup backup = RQ__BACKUP__INIT;
-        size_t commas = 0;
-        for (size_t i = 0; i < p->tables.size; i++)
-                commas += p->tables.data[i] == ',';
-        RQ_CLEANUP(rq_freep) ProtobufCBinaryData *names = calloc(commas + 1, sizeof *names);
+        RQ_CLEANUP(rq_freep) ProtobufCBinaryData *names = calloc(split_tables(p->tables, NULL) + 1, sizeof *names);
         if (names == NULL)
                 return RQ_ENOMEM;
         backup.format = format_of(p);
@@ -85,6 +83,13 @@ static void complete(exchange *ex) {
         if (p->preserve_row_ids.size > 0 && !rq_bytes_equal(p->preserve_row_ids, rq_bytes_text("true")) &&
             !rq_bytes_equal(p->preserve_row_ids, rq_bytes_text("false"))) {
                 api_refuse_invalid(ex, "preserve_row_ids must be true or false");
+                return;
+        }
+        if (format_of(p) == RQ__BACKUP__FORMAT__SQL && split_tables(p->tables, NULL) > BACKUP_TABLES_MAX) {
+                char text[128];
+                (void) snprintf(text, sizeof text, "tables may name at most %d tables: split the list over several "
+                                "requests, or omit it to dump all tables", BACKUP_TABLES_MAX);
+                api_refuse(ex, 503, ERROR_INVALID_REQUEST, text); /* the status of released versions */
                 return;
         }
         const char *problem = format_problem(p);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "backup_limits.h"
 #include "base/cleanup.h"
 #include "disk/image.h"
 #include "disk/page_notes.h"
@@ -12,8 +13,6 @@
 #include "storage/past_db.h"
 #include "transfer/db_dump.h"
 #include "transfer/page_filter.h"
-
-enum { TABLES_MAX = 1000 };
 
 bool copy_answer_gives(const Rq__Request *request) {
         const Rq__Export__ContentCase content = request_export_content(request);
@@ -33,8 +32,8 @@ static bool send_bytes(void *arg, rq_bytes piece) {
 }
 
 static rq_err dump_all(copy_answer *a, const Rq__Backup *backup) {
-        rq_bytes tables[TABLES_MAX];
-        if (backup->n_tables > TABLES_MAX)
+        rq_bytes tables[BACKUP_TABLES_MAX];
+        if (backup->n_tables > BACKUP_TABLES_MAX)
                 return RQ_ETOOBIG;
         for (size_t i = 0; i < backup->n_tables; i++)
                 tables[i] = rq_bytes_of(backup->tables[i].data, backup->tables[i].len);
