@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/edit_distance.h"
 #include "base/temporary.h"
+#include "base/time_text.h"
 #include "config/backup_file.h"
 #include "config/config.h"
 #include "full/archive_file.h"
@@ -231,6 +233,14 @@ static rq_err make_folder(const full_source *source, const char *data_dir, rq_bu
         return r;
 }
 
+/* Says what a time without a zone was taken to mean. */
+static void say_instant(const char *given, uint64_t us) {
+        char utc[UTC_TEXT_BYTES];
+        time_text time;
+        if (!time_text_read(given, &time) || !time.has_zone)
+                (void) fprintf(stderr, "--to-time \"%s\" is read as %s\n", given, utc_text(us, utc));
+}
+
 static rq_err read_moment(const restore_options *o, moment_target *ret_target, rq_buf *problem) {
         moment_target target = { .kind = MOMENT_LATEST };
         RQ_CLEANUP(rq_buf_done) rq_buf warning = {0};
@@ -241,7 +251,10 @@ static rq_err read_moment(const restore_options *o, moment_target *ret_target, r
                                              "--to-time %s is not a time such as 2026-01-31T12:00:00Z, 16:05 or -10m",
                                              o->to_time) < 0 ? RQ_ENOMEM : RQ_ECONFIG;
                 target.kind = MOMENT_TIME;
-                warn((const char *) warning.data);
+                if (warning.size > 0)
+                        warn((const char *) warning.data);
+                else
+                        say_instant(o->to_time, target.time_us);
         } else if (o->to_index != NULL) {
                 target.kind = MOMENT_INDEX;
                 errno = 0;

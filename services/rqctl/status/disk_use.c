@@ -36,12 +36,12 @@ const char *size_text(uint64_t bytes, char text[static SIZE_TEXT_BYTES]) {
         return text;
 }
 
-/* Local time. False: there is no such time. */
+/* UTC, like the other times of rqctl status. False: there is no such time. */
 static bool time_text(const json_value *ms, char text[static TEXT_BYTES]) {
         const time_t seconds = (time_t) (document_number(ms) / 1000);
-        struct tm local;
-        return seconds > 0 && localtime_r(&seconds, &local) != NULL &&
-               strftime(text, TEXT_BYTES, "%Y-%m-%d %H:%M", &local) > 0;
+        struct tm utc;
+        return seconds > 0 && gmtime_r(&seconds, &utc) != NULL &&
+               strftime(text, TEXT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &utc) > 0;
 }
 
 /* The sums over all databases. NULL: the status describes only one. */

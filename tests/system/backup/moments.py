@@ -381,6 +381,10 @@ def a_point_in_time_to_a_file(c):
     clock = time.strftime("%H:%M:%S", time.gmtime(when + hours * 3600)) + ".%06d" % (when % 1 * 1e6)
     done = rqctl("restore", "--from", c.config, "--to-time", clock, "--to", "local.db")
     c.check(done.returncode == 0 and rows_of(os.path.join(node.work_dir, "local.db"), "SELECT * FROM a") == wanted, "rqctl restore, to a local time: %s" % done)
+    c.check("is read as %s" % time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(when)) in done.stderr, "it says which instant that is: %s" % done)
+    copied = time.strftime("%Y-%m-%d ", time.gmtime(when + hours * 3600)) + clock + "+%02d:00" % hours     # as rqctl history prints it
+    done = rqctl("restore", "--from", c.config, "--to-time", copied, "--to", "copied.db")
+    c.check(done.returncode == 0 and not done.stderr and rows_of(os.path.join(node.work_dir, "copied.db"), "SELECT * FROM a") == wanted, "%s: %s" % (copied, done))
     restorable = re.compile(r"ontinuous backup: restorable up to entry (\d+) \(20[\d-]+T[\d:]+Z\)")
     wait_for("rqctl status shows the restorable time", STORED, lambda: any(int(n) >= last for n in restorable.findall(rqctl("status").stdout)), 0.2)
     wait_for("doctor shows the restorable time", STORED, lambda: restorable.search(" ".join(

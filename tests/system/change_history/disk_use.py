@@ -71,7 +71,7 @@ def a_load_a_delete_and_a_vacuum(c):
         c.check(DAY_MS - 3600 * 1000 < left_ms < DAY_MS + 2000, "%s: expires after a day: %s" % (part, now[part]))
     code, out, _ = rqctl(c, node, "status")
     print(out, end="")
-    c.check(code == 0 and re.search(r"Disk use of n1: .*\n  database .*\n  history +[\d.]+ MB  expires .*\n  changes +[\d.]+ MB  expires ", out), "rqctl status")
+    c.check(code == 0 and re.search(r"Disk use of n1: .*\n  database .*\n  history +[\d.]+ MB  expires .*\d\d:\d\d:\d\dZ\n  changes +[\d.]+ MB  expires ", out), "rqctl status")
 
     node.kill_tree()
     node.start()
