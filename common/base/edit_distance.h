@@ -18,4 +18,15 @@ size_t rq_edit_distance(rq_bytes a, rq_bytes b);
  * mistyped. *ret_distance is set if true. */
 bool rq_is_mistyped(rq_bytes word, rq_bytes meant, size_t *ret_distance);
 
+/* A stricter test for the keys of configuration files, where a match is an error: the two differ only in case, in "_"
+ * and "-", and in at most two letters (one, or a swap, in a short key). A key that is commented out with a prefix, as
+ * in "_vacuum", never matches. *ret_distance is set if true. */
+bool rq_is_misspelled_key(const char *key, const char *known, size_t *ret_distance);
+
+/* In a warning about unknown keys, this precedes the misspelled ones. It is how programs recognize such a warning. */
+#define RQ_MISSPELLED_MARK "; probably misspelled: "
+
+/* warning: may be NULL. */
+bool rq_reports_misspelling(const char *warning);
+
 #endif

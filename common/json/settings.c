@@ -1,6 +1,7 @@
 #include "json/settings.h"
 
 #include "base/cleanup.h"
+#include "base/edit_distance.h"
 #include "json/json_file.h"
 #include "json/variables.h"
 
@@ -23,6 +24,7 @@ rq_err settings_read(settings *s, const char *flag, const char *shape) {
 void settings_done(settings *s) {
         rq_buf_done(&s->unset);
         rq_buf_done(&s->unknown);
+        rq_buf_done(&s->misspelled);
         json_decref(s->root);
         s->root = NULL;
 }
@@ -30,7 +32,7 @@ void settings_done(settings *s) {
 values settings_values(settings *s) {
         return (values) {
                 .file = s->file, .prefix = "", .object = s->root, .problem = s->problem, .unknown = &s->unknown,
-                .unset = s->unset.size > 0 ? (const char *) s->unset.data : "",
+                .misspelled = &s->misspelled, .unset = s->unset.size > 0 ? (const char *) s->unset.data : "",
         };
 }
 
@@ -44,6 +46,8 @@ rq_err settings_warning(const settings *s, char **ret_warning) {
                                   (const char *) s->unset.data, s->unknown.size > 0 ? ";" : "");
         if (r >= 0 && s->unknown.size > 0)
                 r = rq_buf_printf(&text, " unknown keys: %s", (const char *) s->unknown.data);
+        if (r >= 0 && s->misspelled.size > 0)
+                r = rq_buf_printf(&text, RQ_MISSPELLED_MARK "%s", (const char *) s->misspelled.data);
         if (r >= 0)
                 *ret_warning = (char *) RQ_TAKE(text, (rq_buf) {0}).data;
         return r;

@@ -12,6 +12,7 @@ typedef struct settings {
         json_t *root;
         rq_buf unset;            /* variables that aren't set: "A, B" */
         rq_buf unknown;          /* keys that nobody asked for, likewise */
+        rq_buf misspelled;       /* see values.h */
 } settings;
 
 /* flag: what named the file, such as "-cdc-config"; shape: what stands between its brackets, for people. */
@@ -22,7 +23,8 @@ void settings_done(settings *s);
 
 values settings_values(settings *s);
 
-/* One line for the log, to be freed; it stays as it is if there is nothing to warn of. Behind values_unknown(). */
+/* One line for the log, to be freed; it stays as it is if there is nothing to warn of. Behind values_unknown().
+ * rq_reports_misspelling() tells whether it names a misspelled key. */
 rq_err settings_warning(const settings *s, char **ret_warning);
 
 #endif

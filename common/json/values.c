@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/duration.h"
+#include "base/edit_distance.h"
 
 /* NULL: not there. */
 static const json_t *find(values *v, const char *key) {
@@ -137,16 +138,30 @@ values values_inside(const values *v, const json_t *object, const char *prefix) 
         return inside;
 }
 
+static rq_err note_unknown(const values *v, const char *key) {
+        const char *meant = NULL;
+        size_t best = SIZE_MAX, distance;
+        for (size_t i = 0; i < v->asked_count; i++) {
+                if (strcasecmp(key, v->asked[i]) == 0)
+                        return RQ_OK;
+                if (rq_is_misspelled_key(key, v->asked[i], &distance) && distance < best) {
+                        best = distance;
+                        meant = v->asked[i];
+                }
+        }
+        const rq_err r = rq_buf_printf(v->unknown, "%s%s%.64s", v->unknown->size > 0 ? ", " : "", v->prefix, key);
+        if (r < 0 || meant == NULL)
+                return r;
+        return rq_buf_printf(v->misspelled, "%s\"%s\" (did you mean \"%s\"?)", v->misspelled->size > 0 ? ", " : "", key,
+                             meant);
+}
+
 rq_err values_unknown(const values *v) {
         const char *key;
         const json_t *value;
         rq_err r = RQ_OK;
-        json_object_foreach((json_t *) (uintptr_t) v->object, key, value) {
-                bool known = false;
-                for (size_t i = 0; i < v->asked_count && !known; i++)
-                        known = strcasecmp(key, v->asked[i]) == 0;
-                if (!known && r >= 0)
-                        r = rq_buf_printf(v->unknown, "%s%s%.64s", v->unknown->size > 0 ? ", " : "", v->prefix, key);
-        }
+        json_object_foreach((json_t *) (uintptr_t) v->object, key, value)
+                if (r >= 0)
+                        r = note_unknown(v, key);
         return r;
 }

@@ -18,6 +18,7 @@ typedef struct values {
         const char *asked[VALUES_KEYS_MAX]; /* keys that were asked for */
         size_t asked_count;
         rq_buf *unknown;           /* keys that nobody asked for, of this object and those in it */
+        rq_buf *misspelled;        /* those of them that resemble a known key, each with that key */
         rq_buf *problem;
 } values;
 
@@ -43,7 +44,7 @@ void value_skip(values *v, const char *key);
 /* Those of an object that stands in v's; prefix: of its keys in messages. */
 values values_inside(const values *v, const json_t *object, const char *prefix);
 
-/* When all was asked for: adds the other keys to *v->unknown. Errors: RQ_ENOMEM. */
+/* When all was asked for: adds the other keys to *v->unknown and *v->misspelled. Errors: RQ_ENOMEM. */
 rq_err values_unknown(const values *v);
 
 #endif

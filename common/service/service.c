@@ -20,6 +20,7 @@
 #include "base/address.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/edit_distance.h"
 #include "base/own_address.h"
 #include "log/log.h"
 #include "log/log_fields.h"
@@ -531,9 +532,15 @@ static int tell_bad_config(const rq_buf *problem) {
         return RQ_EXIT_CONFIG;
 }
 
+static bool check_found_misspelling;
+
 void rq_program_check_warn(const char *warning) {
-        if (warning != NULL && getenv(RQ_CHECK_QUIET) == NULL)
+        if (rq_reports_misspelling(warning) && getenv(RQ_CHECK_STRICT) != NULL) {
+                rq_log_event(LOG_ERR, RQ_MSG_BAD_CONFIG, "%s", warning);
+                check_found_misspelling = true;
+        } else if (warning != NULL && getenv(RQ_CHECK_QUIET) == NULL) {
                 rq_log_warning("%s", warning);
+        }
 }
 
 static int check_config(const rq_config *config, char *const *argv, rq_program_check check) {
@@ -545,6 +552,8 @@ static int check_config(const rq_config *config, char *const *argv, rq_program_c
                 (void) rq_log_error(r, "Cannot check the configuration");
                 return RQ_EXIT_FAILURE;
         }
+        if (check_found_misspelling)
+                return RQ_EXIT_CONFIG;
         (void) printf("configuration is valid\n");
         return fflush(stdout) == 0 ? RQ_EXIT_OK : RQ_EXIT_FAILURE;
 }

@@ -19,9 +19,12 @@ typedef struct rq_service rq_service;
 typedef rq_err (*rq_program_check)(const rq_config *config, char *const *argv, rq_buf *problem);
 
 /* For such a check: logs a likely mistake that doesn't prevent a start; NULL: none. It is silent if RQ_CHECK_QUIET is
- * set, as rqd does before a start, because the service then logs the warning itself. */
+ * set, as rqd does before a start, because the service then logs the warning itself.
+ * `rqd --check-config` sets RQ_CHECK_STRICT, with which a misspelled key fails the check. The checks before a start or
+ * a reload don't, so that a file that an earlier version accepted never stops a service. */
 void rq_program_check_warn(const char *warning);
 #define RQ_CHECK_QUIET "RQ_INTERNAL_CHECK_QUIET"
+#define RQ_CHECK_STRICT "RQ_INTERNAL_CHECK_STRICT"
 
 typedef struct rq_service_def {
         const char *name;       /* "rq-store": process name, log name */

@@ -10,6 +10,7 @@
 
 #include "backup.pb-c.h"
 #include "base/cleanup.h"
+#include "base/edit_distance.h"
 #include "config/backup_file.h"
 #include "continuous/continuous.h"
 #include "ipc/ipc_endpoint.h"
@@ -67,6 +68,13 @@ static json_t *read_status(const continuous *c) {
                                                : json_loadb((const char *) text.data, text.size, 0, NULL);
 }
 
+/* For the alarm config_misspelled. NULL: no key is. */
+static const char *misspelling(const backup *b) {
+        const char *of_backups = b->config != NULL ? b->config->target.warning : NULL,
+                   *of_restore = b->restore_config != NULL ? b->restore_config->target.warning : NULL;
+        return rq_reports_misspelling(of_backups) ? of_backups : rq_reports_misspelling(of_restore) ? of_restore : NULL;
+}
+
 static void on_status(void *arg) {
         backup *b = arg;
         if (b->for_status_count == 0)
@@ -88,6 +96,8 @@ static void on_status(void *arg) {
                 (void) json_object_set_new(root, "auto_restore", auto_restore_status(b->restore));
         if (b->push != NULL)
                 (void) json_object_set_new(root, "otlp_metrics", metrics_push_status(b->push));
+        if (misspelling(b) != NULL)
+                (void) json_object_set_new(root, "config_warning", json_string(misspelling(b)));
         (void) json_object_set_new(root, "process", json_process());
         RQ_CLEANUP(rq_freep) char *text = json_dumps(root, JSON_COMPACT);
         for (size_t i = 0; i < b->for_status_count; i++)
@@ -349,11 +359,24 @@ static rq_err open_parts(backup *b) {
                                       IPC_SOCKET_BACKUP, &self, &handlers, &b->listener);
 }
 
+/* The restore keeps its settings, but a corrected file ends the alarm. */
+static void reload_restore_warning(backup *b) {
+        RQ_CLEANUP(rq_buf_done) rq_buf ignored = {0};
+        restore_config *read = NULL;
+        const char *file = rq_config_string(rq_service_config(b->service), "auto-restore");
+        if (b->restore_config == NULL || restore_config_read("-auto-restore", file, &read, &ignored) < 0)
+                return;
+        free(b->restore_config->target.warning);
+        b->restore_config->target.warning = RQ_TAKE(read->target.warning, NULL);
+        (void) restore_config_free(read);
+}
+
 /* A backup that is under way begins anew, with what the file says now. */
 static void reload(void *arg) {
         backup *b = arg;
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         backup_config *read = NULL;
+        reload_restore_warning(b);
         if (b->config == NULL)
                 return;
         rq_err r = backup_config_read(rq_config_string(rq_service_config(b->service), "auto-backup"), &read, &problem);

@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/edit_distance.h"
 #include "config/cdc_config.h"
 #include "log/log.h"
 #include "log/log_fields.h"
@@ -45,6 +46,8 @@ static json_t *make_status(const cdc *c, const sender_view *view) {
         put_number(root, "missing_entries", view->missing);
         put_number(root, "dropped_failed_to_send", view->given_up);
         (void) json_object_set_new(root, "last_error", json_string(view->problem));
+        if (rq_reports_misspelling(c->config->warning))
+                (void) json_object_set_new(root, "config_warning", json_string(c->config->warning));
         return root;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/address.h"
 #include "base/cleanup.h"
+#include "base/edit_distance.h"
 #include "config/disco_config.h"
 #include "consensus.pb-c.h"
 #include "directory/directory.h"
@@ -107,6 +108,7 @@ static json_t *make_status(const discovery *d, const seeker_view *view) {
         put_text(root, "last_contact", when);
         put_text(root, "last_error", view->problem);
         put_text(root, "waits_for", view->waits_for);
+        put_text(root, "config_warning", rq_reports_misspelling(d->config->warning) ? d->config->warning : NULL);
         (void) json_object_set_new(root, "last_addresses", addresses);
         return root;
 }

@@ -36,6 +36,7 @@ static rq_err own_folder(char *path, size_t size) {
 static rq_err check_services(const rq_config *config, char *const *argv, rq_buf *problem) {
         char bin_dir[PATH_MAX];
         (void) problem;
+        (void) setenv(RQ_CHECK_STRICT, "1", 1);
         rq_err r = own_folder(bin_dir, sizeof bin_dir);
         return r < 0 ? r : supervisor_check(config, argv, bin_dir, false);
 }

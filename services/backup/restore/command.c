@@ -333,6 +333,14 @@ static rq_err verify_continuous(const inventory *all, const char *chain, const c
         return RQ_OK;
 }
 
+static void say_verdict(const char *config_warning) {
+        if (rq_reports_misspelling(config_warning))
+                (void) printf("The backup is intact, but the configuration needs a correction: rq ignores %s\n",
+                              strstr(config_warning, RQ_MISSPELLED_MARK) + strlen(RQ_MISSPELLED_MARK));
+        else
+                (void) puts("Verification passed");
+}
+
 /* --- the commands --------------------------------------------------------------------- */
 
 typedef struct job {
@@ -448,7 +456,10 @@ static rq_err run(const restore_options *o, const char *data_dir, rq_buf *proble
         warn(config->target.warning);
         j.source = (fetch_source) { .place = &config->target.place, .store = store, .key = config->target.key,
                                     .key_file = config->target.encryption_key_file };
-        return o->object != NULL ? run_full(&j, o->object, problem) : run_on_location(&j, problem);
+        r = o->object != NULL ? run_full(&j, o->object, problem) : run_on_location(&j, problem);
+        if (r >= 0 && o->verify)
+                say_verdict(config->target.warning);
+        return r;
 }
 
 /* The package's nodes are in /var/lib/rq and /var/lib/rq-NAME, and systemd starts them. */
@@ -504,8 +515,6 @@ int restore_command(int argc, char **argv) {
         r = o.replace ? run_replacing(&o, &problem) : run(&o, o.data_dir, &problem);
         if (r < 0)
                 return tell(command, r, &problem);
-        if (o.verify)
-                (void) puts("Verification passed");
         if (o.all)
                 (void) printf("Next: rqctl load --all %s\n", o.to);
         if (o.data_dir != NULL)

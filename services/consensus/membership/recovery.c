@@ -10,6 +10,7 @@
 
 #include "base/address.h"
 #include "base/cleanup.h"
+#include "base/edit_distance.h"
 #include "io/starts_file.h"
 #include "log/log.h"
 #include "membership/left_behind.h"
@@ -95,11 +96,11 @@ static rq_err parse_one(json_t *one, size_t place, const membership *known, memb
         return RQ_OK;
 }
 
-/* NULL: all keys are known. */
+/* NULL: all keys are known. Of the three, only the optional one can be misspelled unnoticed. */
 static const char *unknown_keys(const char *file, json_t *list, rq_buf *warning) {
-        const char *key;
+        const char *key, *misspelled = NULL;
         json_t *one, *value;
-        size_t i;
+        size_t i, distance;
         json_array_foreach(list, i, one)
                 json_object_foreach(one, key, value) {
                         if (strcmp(key, "id") == 0 || strcmp(key, "address") == 0 || strcmp(key, "non_voter") == 0)
@@ -108,7 +109,11 @@ static const char *unknown_keys(const char *file, json_t *list, rq_buf *warning)
                                 (void) rq_buf_printf(warning, "%s: unknown keys: %.64s", file, key);
                         else
                                 (void) rq_buf_printf(warning, ", %.64s", key);
+                        if (rq_is_misspelled_key(key, "non_voter", &distance))
+                                misspelled = key;
                 }
+        if (misspelled != NULL)
+                (void) rq_buf_printf(warning, RQ_MISSPELLED_MARK "\"%s\" (did you mean \"non_voter\"?)", misspelled);
         return (const char *) warning->data;
 }
 

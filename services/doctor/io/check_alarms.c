@@ -22,7 +22,7 @@ static const struct { const char *alarm, *check; } names[] = {
         { "log_slow", "disk.sync" },          { "authority_expires", NULL },
         { "node_certificate_misfit", NULL },  { "folder_unusable", "folders" },
         { "socket_missing", "sockets" },      { "log_ahead", "running" },
-        { "one_disk", NULL },
+        { "one_disk", NULL },                 { "config_misspelled", NULL },
 };
 
 static const char *check_of(const char *alarm) {

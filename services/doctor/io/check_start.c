@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/edit_distance.h"
 #include "io/checks.h"
 #include "io/own_program.h"
 #include "io/reach.h"
@@ -32,13 +33,17 @@ static const char *starts_without(const rq_config *config, const char *line) {
                                                                           : NULL;
 }
 
-/* A note, so that the exit status stays as it was (docs/internals/tools.md#alarms). */
-static void note_unknown_keys(findings *f, const char *line) {
-        static const char mark[] = " warning: ";
-        const char *text = strstr(line, mark);
-        if (text != NULL && strstr(text, "unknown keys") != NULL)
-                finding_remedy(findings_add(f, "config", FINDING_OK, "%s", text + strlen(mark)),
-                               "rq ignores these keys: correct their spelling, or remove them");
+/* Unknown keys are a note, and misspelled ones a warning (docs/internals/tools.md#alarms). False: the line is about
+ * something else. */
+static bool report_unknown_keys(findings *f, const char *line) {
+        const bool is_misspelled = rq_reports_misspelling(line);
+        const char *mark = is_misspelled ? " error: " : " warning: ", *text = strstr(line, mark);
+        if (text == NULL || strstr(text, "unknown keys") == NULL)
+                return false;
+        finding_remedy(findings_add(f, "config", is_misspelled ? FINDING_WARNING : FINDING_OK, "%s",
+                                    text + strlen(mark)),
+                       "rq ignores these keys: correct their spelling, or remove them");
+        return true;
 }
 
 /* Users, certificates and all else that a start refuses, in the words of who refuses it. */
@@ -53,8 +58,7 @@ static void check_words(findings *f, const rq_config *config, char *const *argv)
                                     "the services accept the current configuration, users and certificates");
         for (char *rest = said, *line; (line = strsep(&rest, "\n")) != NULL;) {
                 const char *text = strstr(line, " error: ");
-                note_unknown_keys(f, line);
-                if (text == NULL || !is_refused)
+                if (report_unknown_keys(f, line) || text == NULL || !is_refused)
                         continue;
                 const char *without = starts_without(config, line);
                 const bool hidden = geteuid() != 0 && strcasestr(text, "permission denied") != NULL;

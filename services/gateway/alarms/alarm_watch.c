@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/reach.h"
 #include "cluster/documents.h"
+#include "json/run_file.h"
 #include "log/log_fields.h"
 #include "service/service.h"
 #include "state/gateway.h"
@@ -91,17 +92,22 @@ static uint64_t open_files(void) {
         return getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_max : 0;
 }
 
-size_t alarm_watch_judge(const exchange *ex, node_alarm list[static ALARMS_MAX]) {
+size_t alarm_watch_judge(const exchange *ex, alarm_reader reader, node_alarm list[static ALARMS_MAX]) {
         const gateway *gw = ex->gw;
         const int64_t now_s = (int64_t) (rq_clock_wall_us() / 1000000);
         char exposed[ALARM_TEXT_BYTES];
+        json_auto_t *cdc = gw->config->sends_changes ? run_file_json(gw->run_dir_fd, "cdc.json") : NULL;
+        json_auto_t *discovery = gw->config->discovers ? run_file_json(gw->run_dir_fd, "discovery.json") : NULL;
         const alarm_facts facts = {
+                .reader = reader,
                 .exposed = exposed_file(gw, exposed),
                 .lost_socket = lost_socket(gw),
                 .open_files = open_files(),
                 .consensus = documents_of(ex, DOCUMENT_OF_CONSENSUS),
                 .store = documents_of(ex, DOCUMENT_OF_STORE),
                 .backup = documents_of(ex, DOCUMENT_OF_BACKUP),
+                .cdc = cdc,
+                .discovery = discovery,
                 .down = service_down(gw),
                 .next_start = gw->service != NULL ? rq_service_next_start(gw->service).refusal : NULL,
                 .ready = (gw->node.known && gw->node.ready) || gw->drain.on || gw->stopping,
@@ -113,10 +119,15 @@ size_t alarm_watch_judge(const exchange *ex, node_alarm list[static ALARMS_MAX])
         return alarms_judge(&facts, list);
 }
 
+static bool journal_may_know(const void *arg, uint64_t database, const char *name) {
+        (void) arg, (void) database, (void) name;
+        return true;
+}
+
 static void tell(exchange *ex) {
         node_alarm list[ALARMS_MAX];
         alarm_watch *w = ex->gw->alarms;
-        const size_t count = alarm_watch_judge(ex, list);
+        const size_t count = alarm_watch_judge(ex, (alarm_reader) { .may_know = journal_may_know }, list);
         for (size_t i = 0; i < count; i++) {
                 const node_alarm *a = &list[i];
                 w->seen[a->rank] = a->raised ? w->seen[a->rank] + 1 : 0;
@@ -140,11 +151,12 @@ static void look(void *arg) {
         documents_ask_internal(gw, DOCUMENTS_FOR_FIGURES, tell);
 }
 
-/* The least bad ones are left out if there are too many. */
+/* The least bad ones are left out if there are too many. The other member's readers are unknown here, so databases
+ * appear by their ids. */
 static void answer(exchange *ex) {
         node_alarm list[ALARMS_MAX];
         ipc_link *link = ipc_connector_link(ex->gw->consensus);
-        json_auto_t *json = alarms_json(list, alarm_watch_judge(ex, list));
+        json_auto_t *json = alarms_json(list, alarm_watch_judge(ex, (alarm_reader) {0}, list));
         char *text = json_dumps(json, JSON_COMPACT);
         while (text != NULL && strlen(text) > ANSWER_BYTES_MAX &&
                json_array_remove(json, json_array_size(json) - 1) == 0) {

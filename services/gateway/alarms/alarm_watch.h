@@ -16,7 +16,7 @@ void alarm_watch_done(gateway *gw);
 rq_err alarm_watch_on_ask(void *arg, ipc_link *link, const ipc_frame *frame);
 
 /* ex has the documents of the other services. */
-size_t alarm_watch_judge(const exchange *ex, node_alarm list[static ALARMS_MAX]);
+size_t alarm_watch_judge(const exchange *ex, alarm_reader reader, node_alarm list[static ALARMS_MAX]);
 
 /* Settings that have been changed and wait for a restart: "join, http-addr"; "": none. */
 const char *alarm_watch_changed_settings(const gateway *gw);

@@ -53,6 +53,19 @@ static int config_invalid(const alarm_facts *f, char text[static ALARM_TEXT_BYTE
                             text);
 }
 
+/* Each service reports the file that it has loaded. */
+static int config_misspelled(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        const json_t *const services[] = { f->backup, f->cdc, f->discovery };
+        for (size_t i = 0; i < sizeof services / sizeof services[0]; i++) {
+                const char *warning = json_string_value(json_object_get(services[i], "config_warning"));
+                if (warning == NULL)
+                        continue;
+                (void) snprintf(text, ALARM_TEXT_BYTES, "%s", warning);
+                return RQ_HEALTH_WARNING;
+        }
+        return f->backup != NULL || f->cdc != NULL || f->discovery != NULL ? RQ_HEALTH_OK : UNKNOWN;
+}
+
 static int folder_unusable(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
         return of_complaint("", complaint_of_services(f, "folder_fault"), text);
 }
@@ -337,6 +350,7 @@ typedef enum alarm_source { OWN, CONSENSUS, STORE } alarm_source;
 typedef struct row {
         const char *name, *problem, *remedy;
         const char *detail;      /* see alarm_description */
+        const char *of_database; /* the problem, after the names of the databases that the store lists for it */
         alarm_source source;     /* OWN: judge says it; else a flag of that service, by the alarm's name */
         judge_alarm *judge;
         rq_health level;         /* 0: critical */
@@ -357,7 +371,8 @@ static const row rows[] = {
         { "database_disk_full", "the database disk is full: this node cannot apply writes",
           "free some space; the node resumes automatically", .source = STORE },
         { "apply_stopped", "a log entry cannot be applied",
-          "see journalctl -t rq-store -p warning for the entry and the cause", .source = STORE },
+          "see journalctl -t rq-store -p warning for the entry and the cause", .source = STORE,
+          .of_database = "a log entry cannot be applied" },
         { "database_refused", "the database does not belong to this cluster", "see journalctl -t rq-store -p warning",
           .source = STORE },
         { "database_differs", "the database differs from the other nodes' databases",
@@ -472,22 +487,27 @@ static const row rows[] = {
         { "backup_failed", "the last automatic backup failed",
           "it is retried automatically; run rqd backup-now to retry now", .judge = backup_failed,
           .level = RQ_HEALTH_WARNING },
+        { "config_misspelled", "a key in a configuration file is misspelled, and has no effect",
+          "correct or remove the key, and reload the service: systemctl reload rq-backup, rq-cdc or rq-discovery",
+          .judge = config_misspelled, .level = RQ_HEALTH_WARNING,
+          .detail = "This concerns -auto-backup, -auto-restore, -cdc-config and -disco-config" },
         { "database_damaged", "a named database is damaged on this node",
           "another node's snapshot repairs it automatically. If there is none, restore a backup, or drop and purge "
-          "the database: journalctl -t rq-store names it",
-          .source = CONSENSUS, .level = RQ_HEALTH_WARNING },
+          "the database",
+          .source = CONSENSUS, .level = RQ_HEALTH_WARNING, .of_database = "damaged on this node" },
         { "fork_disk_full", "this node lacks the disk space to copy a fork, and its log grows",
-          "free some space, or drop and purge the fork: journalctl -t rq-store names it", .source = STORE,
-          .level = RQ_HEALTH_WARNING,
+          "free some space, or drop and purge the fork", .source = STORE, .level = RQ_HEALTH_WARNING,
+          .of_database = "this node lacks the disk space to copy the fork, and its log grows",
           .detail = "The alarm accompanies database_blocked" },
         { "database_blocked", "this node cannot copy a fork or open a named database, and its log grows",
-          "journalctl -t rq-store names the database and the cause, usually disk space. Before the disk is full, "
+          "journalctl -t rq-store shows the cause, usually disk space. Before the disk is full, "
           "remove the cause, or run rqctl database drop NAME and rqctl database purge NAME",
-          .source = STORE, .level = RQ_HEALTH_WARNING },
+          .source = STORE, .level = RQ_HEALTH_WARNING,
+          .of_database = "cannot be copied or opened on this node, whose log grows" },
         { "database_near_limit", "a named database uses at least 90 % of its size limit",
           "rqctl database list shows the sizes. Delete data, or run rqctl database limit NAME SIZE",
-          .source = STORE, .level = RQ_HEALTH_WARNING,
-          .detail = "The output of rqctl status names those that you have access to" },
+          .source = STORE, .level = RQ_HEALTH_WARNING, .of_cluster = true,
+          .of_database = "at least 90 % of the size limit is used" },
         { "database_unverified", "the database is a copy that no independent database has confirmed",
           "start the nodes that are down: they are compared automatically. If all are up and this persists, see "
           "\"When nodes differ\" in the manual",
@@ -509,6 +529,32 @@ static int flag_of(const alarm_facts *f, const row *r) {
                : !json_is_true(flag) ? (int) RQ_HEALTH_OK
                : r->level != 0       ? (int) r->level
                                      : (int) RQ_HEALTH_CRITICAL;
+}
+
+/* "databases shop, id 17 and 3 more: PROBLEM". Writes nothing if the store lists none. */
+static void name_databases(const alarm_facts *f, const row *r, char text[static ALARM_TEXT_BYTES]) {
+        enum { NAMES_BYTES = 200 };
+        const json_t *affected = json_object_get(json_object_get(f->store, "alarm_databases"), r->name),
+                     *first = json_object_get(affected, "first");
+        const size_t count = (size_t) json_integer_value(json_object_get(affected, "count"));
+        char names[NAMES_BYTES] = "", by_id[32], more[48] = "";
+        size_t listed = 0;
+        for (size_t used = 0; listed < json_array_size(first); listed++) {
+                const json_t *one = json_array_get(first, listed);
+                const uint64_t id = (uint64_t) json_integer_value(json_object_get(one, "id"));
+                const char *name = json_string_value(json_object_get(one, "name"));
+                (void) snprintf(by_id, sizeof by_id, "id %" PRIu64, id);
+                if (name == NULL || (id != 0 && !(f->reader.may_know && f->reader.may_know(f->reader.arg, id, name))))
+                        name = by_id;
+                if (used + strlen(name) + 2 >= sizeof names)
+                        break;
+                used += (size_t) snprintf(names + used, sizeof names - used, "%s%s", listed > 0 ? ", " : "", name);
+        }
+        if (count > listed)
+                (void) snprintf(more, sizeof more, " and %zu more", count - listed);
+        if (listed > 0)
+                (void) snprintf(text, ALARM_TEXT_BYTES, "database%s %s%s: %s", count > 1 ? "s" : "", names, more,
+                                r->of_database);
 }
 
 static int worse(const void *a, const void *b) {
@@ -547,6 +593,8 @@ size_t alarms_judge(const alarm_facts *facts, node_alarm list[static ALARMS_MAX]
                         continue;
                 a->raised = level != (int) RQ_HEALTH_OK;
                 a->level = a->raised ? (rq_health) level : a->level;
+                if (a->raised && r->of_database != NULL)
+                        name_databases(facts, r, a->text);
                 if (a->text[0] == '\0')
                         (void) snprintf(a->text, sizeof a->text, "%s", r->problem);
                 count++;

@@ -10,7 +10,7 @@
 #include "base/health.h"
 #include "tls/tls.h"
 
-enum { ALARMS_MAX = 43, ALARM_TEXT_BYTES = 320 };
+enum { ALARMS_MAX = 44, ALARM_TEXT_BYTES = 320 };
 
 typedef struct node_alarm {
         unsigned rank;           /* its place among those that are equally bad */
@@ -23,8 +23,16 @@ typedef struct node_alarm {
         char text[ALARM_TEXT_BYTES]; /* what is so, with its figures */
 } node_alarm;
 
+/* Who reads the texts. A database that the reader may not know appears by its id. */
+typedef struct alarm_reader {
+        bool (*may_know)(const void *arg, uint64_t database, const char *name); /* NULL: none */
+        const void *arg;
+} alarm_reader;
+
 typedef struct alarm_facts {
+        alarm_reader reader;
         json_t *consensus, *store, *backup; /* their STATUS documents, or only the figures; NULL: nothing came */
+        json_t *cdc, *discovery; /* their status files; NULL: there is none */
         const char *down;        /* a service that can't be asked; NULL: all can */
         const char *exposed;     /* a secret that every user can read, in words; "": none; NULL: nobody looked */
         const char *lost_socket; /* the path of a socket that was there and is gone; "": none; NULL: nobody looked */

@@ -189,6 +189,7 @@ static void merge_document(json_t *store, json_t *root, const char *service, jso
                 (void) json_object_del(document, "process");
                 (void) json_object_del(document, "next_start"); /* alarms */
                 (void) json_object_del(document, "folder_fault");
+                (void) json_object_del(document, "alarm_databases"); /* it has names that the reader may not know */
                 (void) json_object_update_recursive(store, document);
         }
 }
@@ -285,9 +286,11 @@ static json_t *find_key(json_t *root, rq_bytes key) {
         return root;
 }
 
+static bool may_know(const void *ex, uint64_t id, const char *name) { return permit_sees_name(ex, id, name); }
+
 static void add_alarms(json_t *root, const exchange *ex) {
         node_alarm list[ALARMS_MAX];
-        const size_t count = alarm_watch_judge(ex, list);
+        const size_t count = alarm_watch_judge(ex, (alarm_reader) { may_know, ex }, list);
         json_t *own = alarms_json(list, count);
         (void) json_object_set_new(root, "alarms", own);
         (void) json_object_set_new(root, "cluster_alarms",

@@ -207,7 +207,7 @@ static void put_processes(const service_document services[static SERVICES], figu
 /* rq_alarm is for rules that name an alarm; rq_alarm_raised has the words for people, of warnings, too. */
 static void put_alarms(const exchange *ex, figure_writer *w) {
         node_alarm list[ALARMS_MAX];
-        const size_t count = alarm_watch_judge(ex, list);
+        const size_t count = alarm_watch_judge(ex, (alarm_reader) {0}, list);
         begin(w, METRIC_rq_alarm);
         for (size_t i = 0; i < count; i++)
                 w->value(w, labelled("alarm", list[i].name),

@@ -128,10 +128,14 @@ bool permit_enter_database(exchange *ex, const char *name, failure_answer *ret_r
 }
 
 bool permit_sees_database(const exchange *ex, const database_usage *d) {
-        if (ex->identity != NULL && d == NULL)
+        return permit_sees_name(ex, d != NULL ? d->number : 0, d != NULL ? d->name.text : NULL);
+}
+
+bool permit_sees_name(const exchange *ex, uint64_t number, const char *name) {
+        if (ex->identity != NULL && name == NULL)
                 return (ex->identity->may & RQ_MAY_ALL) != 0;
         if (ex->identity != NULL) {
-                const database_rights *r = identity_rights(ex->identity, d->number, d->name.text);
+                const database_rights *r = identity_rights(ex->identity, number, name);
                 return r != NULL && (r->now.database & PRIVILEGE_SELECT) != 0;
         }
         const access_copy *copy = &ex->gw->access_copy;

@@ -33,6 +33,7 @@ static inline rq_bytes permit_rights(const exchange *ex) {
 
 /* Whether a client with the permission status may see this database's name and load. d: NULL for all databases. */
 bool permit_sees_database(const exchange *ex, const database_usage *d);
+bool permit_sees_name(const exchange *ex, uint64_t number, const char *name); /* the same; name: NULL for all */
 
 /* A 403 that names the user and what it lacks, such as "the privilege select on the table t". */
 failure_answer permit_deny(const identity *who, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -8,7 +8,6 @@
 #include "base/json_text.h"
 #include "client/session/other_databases.h"
 #include "client/show/text.h"
-#include "size_limit.h"
 #include "status/disk_use.h"
 #include "status/tasks.h"
 #include "task/documents.h"
@@ -196,6 +195,17 @@ static void put_free(rq_buf *row, const json_value *bytes) {
                 cell_put(row, NULL);
 }
 
+/* Of all databases together, unless the address selects one. */
+static void put_size(rq_buf *row, const json_value *status) {
+        const json_value *own = document_find(status, "store.sqlite3.db_size");
+        const uint64_t others = document_number(document_find(status, "store.databases.size"));
+        char text[SIZE_TEXT_BYTES];
+        if (own == NULL || others == 0 || document_find(status, "store.database_name") != NULL)
+                cell_put(row, document_find(status, "store.sqlite3.db_size_friendly"));
+        else
+                cell_put_text(row, size_text(document_number(own) + others, text));
+}
+
 static bool is_witness(const json_value *node) { return document_is_true(json_member(node, "witness")); }
 
 /* The node that was asked may not have met this member yet, or be cut off from it. Then the leader's word counts. */
@@ -233,12 +243,13 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
                 cell_put(&row, document_find(status, "store.applied_index"));
         }
         cell_put(&row, catches_up(status) ? document_find(status, "store.raft.fsm_pending") : behind);
-        cell_put(&row, document_find(status, all ? "store.sqlite3.db_size" : "store.sqlite3.db_size_friendly"));
         if (all) {
+                cell_put(&row, document_find(status, "store.sqlite3.db_size"));
                 cell_put(&row, json_member(seen, "outcomes"));
                 cell_put(&row, free_bytes);
                 cell_put(&row, newest_backup(status));
         } else {
+                put_size(&row, status);
                 put_free(&row, free_bytes);
         }
         if (is_witness_there(node, seen)) {
@@ -370,17 +381,6 @@ static rq_bytes describe_database(const json_value *list, uint64_t id, char text
         return id == 0 ? rq_bytes_text("the default database") : name != NULL ? name->text : rq_bytes_text(text);
 }
 
-/* The alarm database_near_limit has no names, because not every reader of /status may know them. */
-static void show_nearly_full(const view *v, const json_value *list) {
-        name_list names = {0};
-        for (const json_value *d = document_first(list, "databases"); d != NULL; d = d->next)
-                if (size_limit_is_near(document_number(json_member(d, "size_limit")),
-                                       document_number(json_member(d, "bytes"))))
-                        name_list_add(&names, document_text(d, "name"));
-        if (names.count > 0)
-                (void) fprintf(v->c->s.out, "Databases that use at least 90 %% of their size limit: %s.\n", names.text);
-}
-
 static void show_notable_databases(const view *v) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
@@ -397,7 +397,6 @@ static void show_notable_databases(const view *v) {
                                             "rqctl --database %.*s foreign-keys on.\n", names.text, TEXT_OF(option));
         if (v->disk.has_several)
                 (void) fprintf(v->c->s.out, "The database that uses most disk space is %.*s.\n", TEXT_OF(largest));
-        show_nearly_full(v, list);
 }
 
 static void show_databases(const view *v) {
@@ -410,7 +409,7 @@ static void show_databases(const view *v) {
                 (void) fprintf(out, "The table shows the size of the database %s.\n", v->database);
         else if (has_others)
                 (void) fprintf(out, "Named databases: %llu, and %llu dropped (rqctl database list). The table shows "
-                                    "the size of the default database.\n",
+                                    "the size of all databases.\n",
                                (unsigned long long) v->named_count, (unsigned long long) v->dropped_count);
         if (v->switches.count > 0)
                 (void) fprintf(out, "Settings that are on in the database %s: %s.\n",

@@ -127,6 +127,24 @@ void registry_summarize(const registry *r, registry_summary *ret_summary) {
                                 add_slot(s, ret_summary);
 }
 
+static void report_faults(const slot *s, registry_fault_fn *on_faults, void *arg) {
+        registry_summary own = {0};
+        add_slot(s, &own);
+        const registry_faults faults = { .damaged = own.damaged_count > 0, .fork_lacks_space = own.fork_lacks_space,
+                                         .blocked = own.blocked_count > 0, .stopped = own.stopped };
+        if (faults.damaged || faults.fork_lacks_space || faults.blocked || faults.stopped)
+                on_faults(arg, s->entry.number, faults);
+}
+
+void registry_list_faults(const registry *r, registry_fault_fn *on_faults, void *arg) {
+        const rq_list *const lists[] = { &r->others, &r->open, &r->waiting };
+        report_faults(r->main, on_faults, arg);
+        for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+                EACH_SLOT(lists[i], s)
+                        if (s != r->main)
+                                report_faults(s, on_faults, arg);
+}
+
 bool registry_has_orphans(const registry *r, const database_catalog *durable) {
         EACH_SLOT(&r->open, s)
                 if (!slot_is_default(s) && s->entry.number <= durable->index &&

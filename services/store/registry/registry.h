@@ -167,6 +167,14 @@ typedef struct registry_summary {
 } registry_summary;
 void registry_summarize(const registry *r, registry_summary *ret_summary);
 
+/* What is wrong with one database, in the terms of registry_summary. */
+typedef struct registry_faults {
+        bool damaged, fork_lacks_space, blocked, stopped;
+} registry_faults;
+typedef void registry_fault_fn(void *arg, uint64_t number, registry_faults faults);
+/* Calls on_faults for each database that has any. */
+void registry_list_faults(const registry *r, registry_fault_fn *on_faults, void *arg);
+
 /* Ends the writers of purged databases that have unapplied entries, and then closes those. To be called about each
  * second. may_begin: no snapshot or backup keeps directories. Returns whether it has told a writer to end. */
 bool registry_abandon_purged(registry *r, bool may_begin);

@@ -1,7 +1,6 @@
 #include "replication/size_limits.h"
 
 #include "base/cleanup.h"
-#include "size_limit.h"
 #include "wire.h"
 
 enum { NUMBERS_FIELD = 1 };
@@ -33,14 +32,4 @@ void store_note_size(store *s, const database *d) {
         if (e->bytes <= e->size_limit && d->transactions != NULL)
                 transactions_reset_trials(d->transactions);
         store_tell_full_databases(s, false);
-}
-
-bool store_nears_size_limit(const store *s) {
-        const database_catalog *c = router_catalog(s->router);
-        for (size_t i = 0; i < c->count; i++) {
-                const catalog_entry *e = &c->entries[i];
-                if (e->state == DATABASE_LIVE && size_limit_is_near(e->size_limit, e->bytes))
-                        return true;
-        }
-        return false;
 }

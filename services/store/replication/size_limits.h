@@ -7,9 +7,6 @@
 /* Tells consensus which databases are above their size limit, if that has changed, or `again`. */
 void store_tell_full_databases(store *s, bool again);
 
-/* Whether a live database uses at least 90 % of its size limit. */
-bool store_nears_size_limit(const store *s);
-
 /* To be called before the results of a writer's output leave, so that the limit applies to the client's next write. */
 void store_note_size(store *s, const database *d);
 

@@ -17,9 +17,9 @@
 #include "json/json_figures.h"
 #include "record.h"
 #include "replication/horizon.h"
-#include "replication/size_limits.h"
 #include "share/global_quota.h"
 #include "share/report.h"
+#include "size_limit.h"
 #include "snapshots/snapshots.h"
 #include "sqlite/cache_budget.h"
 #include "sqlite/connection.h"
@@ -385,12 +385,52 @@ static json_t *stages(const store *s, const database_counts *all) {
                          json_histogram(reads_took(s->reads)));
 }
 
+typedef struct affected {
+        const database_catalog *catalog;
+        json_t *by_alarm; /* "ALARM": { "count": 12, "first": [ { "id": 17, "name": "shop" }, … ] } */
+} affected;
+
+static void add_affected(const affected *a, const char *alarm, uint64_t id) {
+        enum { LISTED_MAX = 10 };
+        const catalog_entry *entry = catalog_find(a->catalog, id);
+        const char *name = id == DEFAULT_DATABASE ? DEFAULT_DATABASE_NAME : entry != NULL ? entry->name : NULL;
+        if (json_object_get(a->by_alarm, alarm) == NULL)
+                (void) json_object_set_new(a->by_alarm, alarm, json_pack("{s:i, s:[]}", "count", 0, "first"));
+        json_t *all = json_object_get(a->by_alarm, alarm), *count = json_object_get(all, "count"),
+               *first = json_object_get(all, "first");
+        (void) json_integer_set(count, json_integer_value(count) + 1);
+        if (json_array_size(first) < LISTED_MAX)
+                (void) json_array_append_new(first, json_pack("{s:o, s:s*}", "id", number(id), "name", name));
+}
+
+static void on_faults(void *arg, uint64_t id, registry_faults faults) {
+        if (faults.damaged)
+                add_affected(arg, "database_damaged", id);
+        if (faults.damaged || faults.stopped)
+                add_affected(arg, "apply_stopped", id);
+        if (faults.fork_lacks_space)
+                add_affected(arg, "fork_disk_full", id);
+        if (faults.blocked)
+                add_affected(arg, "database_blocked", id);
+}
+
+/* Which databases each alarm concerns. Empty if there is only the default database. */
+static json_t *alarm_databases(const store *s) {
+        affected a = { router_catalog(s->router), json_object() };
+        if (a.catalog->count > 0)
+                registry_list_faults(s->registry, on_faults, &a);
+        for (const catalog_entry *e = a.catalog->entries; e != NULL && e < a.catalog->entries + a.catalog->count; e++)
+                if (e->state == DATABASE_LIVE && size_limit_is_near(e->size_limit, e->bytes))
+                        add_affected(&a, "database_near_limit", e->number);
+        return a.by_alarm;
+}
+
 /* What somebody must act on. */
-static json_t *alarms(const store *s, const apply_status *apply) {
+static json_t *alarms(const store *s, const apply_status *apply, const json_t *by_alarm) {
         const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->all.stopped ||
                            s->all.damaged_count > 0;
         return json_pack("{s:b, s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
-                         "database_near_limit", (int) store_nears_size_limit(s),
+                         "database_near_limit", json_object_get(by_alarm, "database_near_limit") != NULL,
                          "apply_stopped", (int) stuck, "fork_disk_full", (int) s->all.fork_lacks_space,
                          "database_refused", s->misfit[0] != '\0', "database_blocked", s->all.blocked_count > 0);
 }
@@ -421,7 +461,9 @@ static void add_figures(json_t *o, const store *s, const apply_status *apply) {
                 (void) json_object_set_new(o, "databases", databases(s));
         (void) json_object_set_new(o, "errors",
                                    json_pack("{s:o, s:o}", "reads", errors(s, false), "writes", errors(s, true)));
-        (void) json_object_set_new(o, "alarms", alarms(s, apply));
+        json_t *by_alarm = alarm_databases(s);
+        (void) json_object_set_new(o, "alarms", alarms(s, apply, by_alarm));
+        (void) json_object_set_new(o, "alarm_databases", by_alarm);
         char fault[RQ_FOLDER_FAULT_BYTES];
         (void) rq_folder_fault(rq_service_folder_fd(s->service), rq_service_folder_path(s->service), fault);
         (void) json_object_set_new(o, "folder_fault", json_string(fault));

@@ -261,9 +261,12 @@ def who_sees_a_full_database(c):
         admin.within(name).sql(f"CREATE TABLE t AS SELECT zeroblob({size}) AS v")
     watcher = admin.member("watcher", grant("select", "wiki"), permissions=["status"])
     wait_for("the alarm", 60, lambda: b"database_near_limit" in watcher.request("GET", "/status?key=alarms").body)
-    for env, names in ((None, "shop, wiki"), ({"RQSQL_TOKEN": watcher.token}, "wiki")):
+    wait_for("both databases", 60, lambda: b"databases shop, wiki:" in admin.request("GET", "/status?key=alarms").body)
+    for path in ("/status", "/metrics", "/debug/vars", "/nodes", "/readyz"):
+        c.check(b"shop" not in watcher.request("GET", path).body, path + " hides the name of another tenant's database")
+    for env, names in ((None, "shop, wiki"), ({"RQSQL_TOKEN": watcher.token}, "id %d, wiki" % admin.json("GET", "/databases/shop")["id"])):
         done = tool(c, admin.node, "rqctl", "status", env=env)
-        c.check(f"90 % of their size limit: {names}.\n" in done.stdout and ("shop" in done.stdout + done.stderr) == ("shop" in names),
+        c.check(f"databases {names}: at least 90 % of the size limit is used\n" in done.stdout and ("shop" in done.stdout + done.stderr) == ("shop" in names),
                 f"rqctl status names {names}: {done.stdout} {done.stderr}")
 
 

@@ -489,10 +489,23 @@ def check_unknown_keys(t, d, parent):
              "-disco-mode", "etcd-kv", "-disco-config", written("disco.json", {"endpoints": [nowhere], "usr": "me"}), *some_ports(), os.path.join(parent, "data")]
     done = subprocess.run([d.rqd, "--check-config", *words], capture_output=True, text=True, check=False)
     result = d.run("--quick", *words)
-    for name, keys in (("backup", "sub.pth, continous"), ("restore", "timeot"), ("cdc", "tls.ca"), ("disco", "usr"), ("peers", "nonvoter")):
+    t.check(done.returncode == 78 and done.stdout == "", "a misspelled key fails --check-config: %s" % done)
+    for name, keys, meant in (("backup", "sub.pth, continous", "continuous"), ("restore", "timeot", "timeout"), ("cdc", "tls.ca", None),
+                              ("disco", "usr", None), ("peers", "nonvoter", "non_voter")):
         text = "%s.json: unknown keys: %s" % (name, keys)
-        t.check(done.returncode == 0 and text in done.stderr, "--check-config says %r: %s" % (text, done))
-        d.expect(result, "config", "OK", text)
+        if meant:
+            text += '; probably misspelled: "%s" (did you mean "%s"?)' % (keys.split()[-1], meant)
+        t.check(text + "\n" in done.stderr, "--check-config says %r: %s" % (text, done))
+        d.expect(result, "config", "WARNING" if meant else "OK", text)
+    t.check(not any("next start" in c["text"] for c in result["checks"]), "the next start is not in doubt: %r" % result["checks"])
+    for service in ("rq-backup", "rq-consensus"):       # as ExecReload of their units does
+        done = subprocess.run([os.path.join(os.path.dirname(d.rqd), service), "--check-config", *words], capture_output=True, text=True, check=False)
+        t.check(done.returncode == 0 and "did you mean" in done.stderr, "the check before a reload only warns: %s" % done)
+    for key, is_misspelled in (("noCompress", True), ("Timestmap", True), ("retentions", True), ("tpye", True), ("comment", False),
+                               ("_vacuum", False), ("old_interval", False), ("Continuous", False), ("timeout", False)):
+        file = written("one.json", {"type": "file", "interval": "1h", key: True, "sub": place})
+        done = subprocess.run([d.rqd, "--check-config", "-auto-backup", file, os.path.join(parent, "other")], capture_output=True, text=True, check=False)
+        t.check(done.returncode == (78 if is_misspelled else 0), "the key %s: %s" % (key, done))
     users = written("users.json", [{"username": "a", "password": "b", "prems": []}])
     d.expect(d.run("--quick", "-auth", users, *some_ports(), os.path.join(parent, "data")), "start", "CRITICAL", "prems")
 

@@ -9,7 +9,9 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -17,7 +19,7 @@ import tempfile
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from cluster_nodes import Cluster, ask, wait_for
 from cli.doctor import make_certificate, make_old_certificate
-from rqnode import Node, Tally, exit_on_sigterm, free_port
+from rqnode import Node, Tally, exit_on_sigterm, free_port, send_signal
 
 LONG = 60
 LOOPBACK = ("-addext", "subjectAltName=IP:127.0.0.1")
@@ -72,12 +74,15 @@ class Case:
         self.t.check(found["level"] == "critical" and found["remedy"], "critical, with what to do: %r" % found)
         said = self.doctor(node)
         self.t.check(any(of_doctor in text for text in said), "%s: rqd doctor: %r" % (alarm, said))
-        done = subprocess.run([os.path.join(os.path.dirname(self.rqd), "rqctl"), "-H", node.address(), "status"], capture_output=True, text=True, check=False)
+        done = self.status(node)
         self.t.check(done.returncode == 1 and done.stdout.startswith("CRITICAL - ") and words in done.stderr, "%s: rqctl status: %r" % (alarm, done))
         console = json.loads(ask(node, "GET", "/status?key=cluster_alarms").body)
         self.t.check(any(a["name"] == alarm and a["level"] == "critical" for a in console), "%s: the console's list: %r" % (alarm, console))
         metrics = ask(node, "GET", "/metrics").body.decode()
         self.t.check('rq_alarm{alarm="%s"} 1' % alarm in metrics and 'rq_alarm_raised{alarm="%s",level="critical"' % alarm in metrics, "%s: the metrics" % alarm)
+
+    def status(self, node):
+        return subprocess.run([os.path.join(os.path.dirname(self.rqd), "rqctl"), "-H", node.address(), "status"], capture_output=True, text=True, check=False)
 
     def is_over(self, node, alarm):
         wait_for("the end of %s" % alarm, LONG, lambda: not self.raised(node, alarm), 0.3)
@@ -167,6 +172,57 @@ def sockets(c):
         node.stop()
 
 
+def misspelled_keys(c):
+    """The node starts and reloads with them, but says so until they are corrected."""
+    place = {"type": "file", "sub": {"dir": os.path.join(c.folder, "backups"), "name": "db"}}
+    files = (("-auto-backup", "rq-backup", {**place, "interval": "1h"}, "continous"),
+             ("-auto-restore", "rq-backup", {**place, "continue_on_failure": True}, "timeot"),
+             ("-cdc-config", "rq-cdc", {"endpoint": "http://127.0.0.1:%d" % free_port()}, "table_filtr"))
+
+    def write(flag, content):
+        with open(os.path.join(c.folder, flag[1:] + ".json"), "w", encoding="utf-8") as f:
+            json.dump(content, f)
+        return f.name
+
+    def names(key):
+        wait_for("the alarm about " + key, LONG, lambda: '"%s" (did you mean' % key in (c.raised(node, "config_misspelled") or {}).get("text", ""), 0.2)
+
+    with c.node(*(word for flag, _, content, key in files for word in (flag, write(flag, {**content, key: "x"})))) as node:
+        backups = os.path.join(c.folder, "auto-backup.json")
+        c.t.check(ask(node, "POST", "/db/execute", ["CREATE TABLE t(v)"]).status == 200, "the node works")
+        wait_for("a backup", LONG, lambda: subprocess.run([c.rqd, "backup-now", node.data_dir], capture_output=True, check=False).returncode == 0, 0.2)
+        done = subprocess.run([c.rqd, "verify-backup", backups], capture_output=True, text=True, check=False)
+        c.t.check(done.returncode == 0 and "passed" not in done.stdout and "continous" in done.stdout.splitlines()[-1], "verify-backup: %r" % done)
+        c.t.check(sum("did you mean" in text for text in c.doctor(node, "WARNING")) == len(files), "rqd doctor warns of each file once")
+        for flag, service, content, key in files:
+            names(key)
+            done = c.status(node)
+            c.t.check(done.returncode == 1 and key in done.stderr, "rqctl status: %r" % done)
+            write(flag, {**content, key + "_": "x"})
+            send_signal(node.find(service)[0], signal.SIGHUP)
+            names(key + "_")
+            write(flag, content)
+            send_signal(node.find(service)[0], signal.SIGHUP)
+        c.is_over(node, "config_misspelled")
+
+
+def a_nearly_full_database(c):
+    cluster = Cluster(c.rqd, 2, c.folder)
+    cluster.start()
+    try:
+        cluster.wait_ready()
+        wait_for("the database", LONG, lambda: ask(cluster[0], "PUT", "/databases/shop", {"size_limit": 1_000_000}).status == 201, 0.2)
+        ask(cluster[0], "POST", "/databases/shop/db/execute", ["CREATE TABLE t AS SELECT zeroblob(920000) AS v"])
+        wait_for("the alarm on both nodes", LONG, lambda: all(c.raised(cluster[i], "database_near_limit") for i in range(2)), 0.2)
+        text, done = "database shop: at least 90 % of the size limit is used", c.status(cluster[1])
+        c.t.check(done.returncode == 1 and done.stdout.startswith("WARNING - " + text) and done.stderr.count("size limit") == 1, "it is listed once: %r" % done)
+        c.t.check(len(re.findall(r" 9\d\d kB .* ready", done.stdout)) == 2, "both nodes are ready, and their size includes it: %r" % done)
+        console = json.loads(ask(cluster[1], "GET", "/status?key=cluster_alarms").body)
+        c.t.check([a["text"] for a in console if a["name"] == "database_near_limit"] == [text], "the console's list: %r" % console)
+    finally:
+        cluster.stop()
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--rqd", required=True)
@@ -180,7 +236,7 @@ def main():
             test(Case(t, args.rqd, folder))
         finally:
             shutil.rmtree(folder, ignore_errors=True)
-    tests = (authorities, another_address, lines_of_the_file, folders, sockets)
+    tests = (authorities, another_address, lines_of_the_file, folders, sockets, misspelled_keys, a_nearly_full_database)
     with concurrent.futures.ThreadPoolExecutor(len(tests)) as pool:
         for test, done in [(test, pool.submit(run, test)) for test in tests]:
             t.check(done.exception() is None, "%s: %r" % (test.__name__, done.exception()))

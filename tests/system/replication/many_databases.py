@@ -201,6 +201,7 @@ def a_purge_releases_a_damaged_database(c):
     client = sockets.connected(node)
     client.begin_execute(lost, "INSERT INTO t VALUES(1)")
     wait_for("the alarm", LONG, lambda: b"database_damaged" in alarms(), 0.2)
+    c.check(b"database lost: damaged on this node" in alarms() and b"database lost: a log entry" in alarms(), "the alarms name it: %s" % alarms())
     c.check("drop and purge the database" in node.log(), "the log names the remedy")
     client.change(sockets.DROP, "lost")
     client.change(sockets.PURGE, "lost")

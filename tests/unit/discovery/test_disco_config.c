@@ -79,7 +79,8 @@ static void servers(void **state) {
         refused("etcd-kv", "{\"endpoints\": [1]}", "endpoints");
         loads("etcd-kv", "{\"user\": \"$DISCO_NONE\", \"tls_config\": {\"ca_fil\": \"/ca.pem\"}}");
         assert_string_equal(read->warning, "-disco-config: unset variables, which expand to "
-                            "nothing: DISCO_NONE; unknown keys: tls_config.ca_fil, user");
+                            "nothing: DISCO_NONE; unknown keys: tls_config.ca_fil, user; probably misspelled: "
+                            "\"ca_fil\" (did you mean \"ca_file\"?)");
 }
 
 /* As editors and people write them. */
