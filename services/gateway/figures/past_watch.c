@@ -74,7 +74,7 @@ static void look(void *arg) {
                 .others_behind = w->others_behind,
         };
         past_add(&w->past, &now);
-        if (++w->looks % ASK_EVERY == 0)
+        if (w->looks++ % ASK_EVERY == 0) /* from the first look, or the lag chart would be empty for a minute */
                 ask(gw);
 }
 

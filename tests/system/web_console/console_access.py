@@ -248,7 +248,7 @@ def activity_through_rq_proxy(c):
     """The proxy refuses requests about one node, and the page must say so."""
     admin = started(c)
     b = console_of(c, rqproxy.started(c, [admin.node]), login(ADMIN, ADMIN_PASSWORD), "activity").browser
-    b.one(".activity", "Cannot list the running requests")
+    b.one(".activity", "To see the running requests, open the console at a node's own address")
     b.press(".statistics button", "Reset statistics")
     b.press("dialog button", "Reset")
     b.one(".statistics .error", "Cannot reset the statistics")

@@ -1,8 +1,12 @@
 """The console's database selector, in a real Chromium. console.py runs this case."""
 
+import json
 import os
+import re
+import tempfile
 
 import guide_form
+from cluster_nodes import led
 from http_api.base_urls import READ, WRITE, Base, create, started
 from web_console.console_page import console_of
 from web_console.console_past import type_time
@@ -37,6 +41,7 @@ def named_databases(c):
     c.check(console.rows() == [[shop.secret]] and "Commit" not in b.text(".pending"), "no staged edit follows")
     rows.type(0, 0, "edited")
     rows.commit()
+    b.one("main", "committed to the database shop")
     b.wait("the commit", lambda: shop.values(READ) == ["edited"])
     console.page("SQL")
     c.check(b.one(".editor textarea").get_attribute("value") == "", "no tab follows")
@@ -50,7 +55,7 @@ def named_databases(c):
     b.nth("#load-file").send_keys(path)
     b.one(".first-rows", "85000")
     b.press(".choice button", "Load")
-    b.one(".progress", "Loaded 1 row")
+    b.one(".progress", "Loaded 1 row into the database shop")
     b.press(".choice button", "Back up")
     copy = b.file(".sqlite")
     c.check(b"Galway" in copy and root.secret.encode() not in copy, "the backup")
@@ -60,8 +65,9 @@ def named_databases(c):
     c.check("history starts at" not in b.text(".timeline"), "the timeline begins with this database's history")
     type_time(b, "From", str(created), "1 added")
     b.press("[data-request] button")
+    b.one("dialog h2", "in the database shop?")
     b.press("dialog button", "Undo")
-    b.one("dialog", "was undone")
+    b.one("dialog", "was undone in the database shop")
     b.press("dialog button", "Close")
     c.check(shop.values("SELECT count(*) FROM t") == [0], "the undo")
 
@@ -74,3 +80,45 @@ def named_databases(c):
     b.open("http://%s/console/?database=..#sql" % node.address())
     b.one(".empty", "not a database name")
     c.check(root.state() == before, "the default database was changed")
+
+
+@guide_form.plain
+def the_database_is_named(c):
+    """Settings, prompts and alarms are those of the selected database, and times have their zone."""
+    work = tempfile.mkdtemp(dir=c.args.dir)
+    config, rows, script = (os.path.join(work, name) for name in ("backup.json", "prices.csv", "old.sql"))
+    for path, text in ((config, json.dumps({"version": 1, "type": "file", "interval": "1s", "sub": {"dir": work, "name": "db.sqlite"}})),
+                       (rows, "Größe\n$4.50\n"), (script, "-- rows\rDELETE FROM t;\r")):
+        with open(path, "w", encoding="utf-8", newline="") as f:
+            f.write(text)
+    nodes = c.started(2, ["-auto-backup", config])
+    led(nodes)
+    node = nodes.leader()
+    root = Base(node).fill()
+    c.need(root.ask("PUT", "/databases/shop", {}).status == 201, "the database")
+    Base(node, "shop").execute("CREATE TABLE prices(Größe REAL)")
+    console = console_of(c, node, page="sql", size=(1200, 800))
+    b = console.browser
+    b.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Asia/Kolkata"})
+    console.run(WRITE)
+    b.one(".results", "changed in the database default")
+
+    choose(b, "shop")
+    console.page("Load & backup")
+    b.one(".last-backup", "Last automatic backup: 20")
+    for path, said in ((rows, "Warning: column Größe is numeric, but got the text '$4.50' in line 2"), (script, "Convert the line endings")):
+        b.nth("#load-file").send_keys(path)
+        b.one(".choice", os.path.basename(path))
+        b.press(".choice button", "Load")
+        b.one(".progress", said)
+    console.page("Cluster")
+    b.one(".settings [data-key=foreign_keys] dd", "on")
+    b.one(".settings [data-key=read_only] dd", "off")
+    Base(node, "shop").json("PUT", "/db/read-only")
+    b.one(".settings [data-key=read_only] dd", "on")
+    c.check(re.search(r"Last automatic backup: \S+ \S+\+05:30\.", b.text(".last-backup")) and "+05:30" in b.text("[data-title=Since]"), b.text("main"))
+
+    Base(node, "shop").json("DELETE", "/db/read-only")
+    root.json("PUT", "/databases/shop/size-limit", {"size_limit": 4096})
+    b.one(".notice p", "n1, n2: ")
+    c.check(len(b.all(".notice p")) == 1, b.text(".notice"))

@@ -1,7 +1,7 @@
 // The list of tokens, the forms that create and revoke one, and the box that shows a new token's secret.
 import { h } from "../base/dom.js";
 import { copyField } from "../base/copy_field.js";
-import { visible } from "../base/format.js";
+import { timestamp, visible } from "../base/format.js";
 import { labelled, text } from "../schema/forms.js";
 import { changeForm, rowButton } from "./form.js";
 
@@ -13,9 +13,6 @@ const LIFETIMES = [["1h", "in 1 hour"], ["1d", "in 1 day"], ["7d", "in 7 days"],
 
 /** @param {string} proposed @returns {HTMLSelectElement} */
 export const lifetimeField = (proposed) => h("select", { name: "expires" }, LIFETIMES.map(([value, label]) => h("option", { value, selected: value === proposed }, label)));
-
-/** @param {string} time */
-const localTime = (time) => new Date(time).toLocaleString();
 
 /** @param {Submit} submit @param {Access} access @param {string} [owner] */
 export function newToken(submit, access, owner = "") {
@@ -52,8 +49,8 @@ export function tokenList(submit, access) {
     create: () => newToken(submit, access),
     words: (token) => [token.user, token.id, token.comment ?? ""],
     row: (token) => h("tr", { "data-key": token.id }, h("th", { scope: "row" }, token.user), h("td", {}, h("code", {}, token.id)), h("td.prose", {}, token.comment ? visible(token.comment) : null),
-      h("td.numeric", { "data-title": "Created" }, localTime(token.created)),
-      h(token.expired ? "td.error" : "td.numeric", { "data-title": "Expires" }, token.expired ? "expired" : token.expires ? localTime(token.expires) : "never"),
+      h("td.numeric", { "data-title": "Created" }, timestamp(token.created)),
+      h(token.expired ? "td.error" : "td.numeric", { "data-title": "Expires" }, token.expired ? "expired" : token.expires ? timestamp(token.expires) : "never"),
       h("td.actions", {}, rowButton("Revoke", token.id, () => revokeToken(submit, token)))),
   };
 }

@@ -10,11 +10,13 @@ import { showPlan } from "../sql/plan.js";
 const SHORTEST_S = 0.2; // what is shorter would only flicker
 const TRANSFERS = ["/db/load", "/boot", "/db/backup", "/dump", "/backup", "/db/undo", "/db/branches/", "/db/changes"]; // these have no statement
 const NOTHING = `Nothing has been running for more than ${SHORTEST_S} s.`;
+const BEHIND_PROXY = "This address is an rq-proxy. To see the running requests, open the console at a node's own address.";
 
 export class Running {
   /** @param {(sql: string) => boolean} isListed */
   constructor(isListed) {
     this.isListed = isListed;
+    this.isBehindProxy = false;
     this.rows = h("tbody");
     this.message = h("p.message", { role: "status", hidden: true });
     this.table = h("table.statements.stacked", {}, h("thead", {}, h("tr", {}, ["Duration", "Statement", "Database", "User", "Client", "State"].map((t) => h("th", {}, t)), h("td"))), this.rows);
@@ -30,8 +32,12 @@ export class Running {
   }
 
   async look() {
+    if (this.isBehindProxy) return;
     const { requests } = await json("/requests").catch((e) => {
-      this.none.textContent = `Cannot list the running requests: ${e.message}`;
+      this.isBehindProxy = e.code === "UNSUPPORTED";
+      this.none.textContent = this.isBehindProxy ? BEHIND_PROXY : `Cannot list the running requests: ${e.message}`;
+      this.none.hidden = false;
+      this.table.hidden = true;
       throw e;
     }), ids = new Set();
     this.none.textContent = NOTHING;

@@ -1,8 +1,9 @@
 // What statements have cost this node since it was started, and the last slow ones.
 import { h, renew } from "../base/dom.js";
 import { json, request } from "../base/api.js";
+import { theDatabase } from "../base/database.js";
 import { confirmed } from "../base/dialog.js";
-import { count, moment, seconds } from "../base/format.js";
+import { count, moment, seconds, timestamp } from "../base/format.js";
 import { may } from "../base/session.js";
 import { openSql } from "../sql/page.js";
 import { showPlan } from "../sql/plan.js";
@@ -42,7 +43,7 @@ export class Statistics {
   async look() {
     const all = await json("/db/stats"), { since } = all;
     const [statements, slow] = [all.statements, all.slow].map((list) => list.filter((/** @type {{sql: string}} */ s) => this.isListed(s.sql)));
-    this.since.textContent = `Since ${new Date(since).toLocaleString()}, on this node. Literal values are omitted.`;
+    this.since.textContent = `Since ${timestamp(since)}, on this node. Literal values are omitted.`;
     this.none.hidden = slow.length > 0;
     /** @type {HTMLElement} */ (this.slow.parentElement).hidden = slow.length === 0;
     renew(this.slow, slow.slice(0, SHOWN).map((/** @type {any} */ s) => h("tr", { "data-key": s.sql }, numeric(moment(s.ended)), statement(s.sql), h("td", {}, s.user ?? ""),
@@ -57,7 +58,7 @@ export class Statistics {
   }
 
   async reset() {
-    if (!await confirmed("Reset statistics?", "This clears the statement statistics of this node for all users.", "Reset")) return;
+    if (!await confirmed("Reset statistics?", `This clears this node's statement statistics of ${theDatabase()}, for all users.`, "Reset")) return;
     this.failure.textContent = await request("/db/stats", { method: "DELETE" }).then(() => "", (error) => `Cannot reset the statistics: ${error.message}`);
     this.failure.hidden = this.failure.textContent === "";
     await this.look();

@@ -9,6 +9,19 @@ export const databaseName = asked === null || asked === "default" ? "" : asked;
 /** The path of its base URL, without the final slash. */
 export const basePath = databaseName === "" ? "" : `/databases/${databaseName}`;
 
+let mayHaveNamed = true;
+
+/** Records the cluster's named databases. Until then, or for a user who can't list them, there may be some. @param {string[]} names */
+export function noteNamedDatabases(names) {
+  mayHaveNamed = names.some((name) => name !== "default");
+}
+
+/** What a prompt or a result calls the database that it changes: "the database shop", or "the database" if it is the only one. */
+export const theDatabase = () => (databaseName !== "" || mayHaveNamed ? `the database ${databaseName || "default"}` : "the database");
+
+/** " in the database shop", to end a phrase; "" if it is the only one. */
+export const inDatabase = (preposition = "in") => (databaseName !== "" || mayHaveNamed ? ` ${preposition} ${theDatabase()}` : "");
+
 /** Throws unless the URL names no database, or has a valid name. */
 export function checkDatabaseName() {
   if (asked !== null && !/^[a-z0-9][a-z0-9_-]{0,62}$/.test(asked)) throw new Error(`"${asked}" is not a database name.`);

@@ -1,7 +1,7 @@
 // The list from which a user chooses the database.
 import { h, fill } from "./dom.js";
 import { json } from "./api.js";
-import { databaseName, searchFor } from "./database.js";
+import { databaseName, noteNamedDatabases, searchFor } from "./database.js";
 import { grantedDatabases, may, session } from "./session.js";
 
 const BEFORE_LOGIN = "rq.login.database";
@@ -16,7 +16,7 @@ const select = h("select.database", { "aria-label": "Database", onchange: () => 
 } });
 
 /** Offers those that the user has a grant on. The selector is hidden if that leaves just the default one. @param {string[]} listed */
-export function offerDatabases(listed) {
+function offer(listed) {
   const usable = session.database ? [] : grantedDatabases() ?? ["default", ...listed];
   const names = [...new Set([...usable.filter((name) => name === "default"), ...[...usable, current].sort()])];
   if (names.join() === offered) return; // thousands of options are slow to draw
@@ -26,8 +26,14 @@ export function offerDatabases(listed) {
   select.hidden = offered === "default";
 }
 
+/** @param {string[]} listed by the node */
+export function offerDatabases(listed) {
+  if (grantedDatabases() === null) noteNamedDatabases(listed);
+  offer(listed);
+}
+
 export function databaseSelector() {
-  offerDatabases([]);
+  offer([]);
   if (!session.database && grantedDatabases() === null && may("query")) {
     json("/databases?level=none").then(({ databases }) => offerDatabases(databases.map((/** @type {any} */ d) => d.name)), () => {});
   }

@@ -25,12 +25,20 @@ export function figure(n) {
 }
 
 /**
- * A moment: of today the time alone.
+ * The local time with its UTC offset, so that a copy of it means the same everywhere: 2026-12-20 16:05:30+01:00.
  * @param {string | number} at
  */
+export function timestamp(at) {
+  const date = new Date(at), minutes = -date.getTimezoneOffset();
+  if (Number.isNaN(minutes)) return "–";
+  const local = new Date(date.getTime() + minutes * 60_000).toISOString().slice(0, 19).replace("T", " ");
+  return `${local}${minutes < 0 ? "-" : "+"}${new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16)}`;
+}
+
+/** The same, without the date if that is today's. @param {string | number} at */
 export function moment(at) {
-  const date = new Date(at);
-  return date.toDateString() === new Date().toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
+  const text = timestamp(at);
+  return new Date(at).toDateString() === new Date().toDateString() ? text.slice(text.indexOf(" ") + 1) : text;
 }
 
 /**

@@ -12,10 +12,21 @@ function sentence(text, nodes) {
   return nodes.includes(first) || first.startsWith("rq") ? `${text}.` : `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
+/** Merges the alarms that differ only in their node. @param {any[]} alarms */
+function merged(alarms) {
+  const found = new Map();
+  for (const alarm of alarms) {
+    const key = JSON.stringify([alarm.name, alarm.level, alarm.text, alarm.remedy]), nodes = found.get(key)?.nodes ?? new Set();
+    if (alarm.node) nodes.add(alarm.node);
+    found.set(key, { ...alarm, nodes });
+  }
+  return [...found.values()];
+}
+
 /** @param {any} alarm @param {string[]} nodes */
 function line(alarm, nodes) {
   const more = alarm.name === "no_leader" ? " To query this node anyway, set Consistency to none on the SQL page." : "";
-  return h("p", { "data-level": alarm.level }, h("strong", {}, alarm.node ? `${alarm.node}: ${alarm.text}.` : sentence(alarm.text, nodes)), " ", sentence(alarm.remedy, nodes), more);
+  return h("p", { "data-level": alarm.level }, h("strong", {}, alarm.nodes.size > 0 ? `${[...alarm.nodes].sort().join(", ")}: ${alarm.text}.` : sentence(alarm.text, nodes)), " ", sentence(alarm.remedy, nodes), more);
 }
 
 /** Of the chosen database. The status of a named one needs a privilege on all of its tables. */
@@ -33,7 +44,7 @@ export async function showAlarms(place, nodes) {
     return; // the frame says that the node can't be asked
   }
   if (keys?.tables > 0 && !keys.enforced) alarms.push(UNENFORCED_KEYS);
-  const lines = h("div", {}, alarms.map((/** @type {any} */ alarm) => line(alarm, nodes)));
+  const lines = h("div", {}, merged(alarms).map((alarm) => line(alarm, nodes)));
   if (lines.isEqualNode(place.firstElementChild)) return; // a screen reader would say it again
   fill(place, lines);
   place.hidden = alarms.length === 0;

@@ -1,11 +1,12 @@
 // The members of the cluster, and what this node says of itself.
 import { h, fill, renew } from "../base/dom.js";
-import { databaseName, searchFor } from "../base/database.js";
+import { basePath, databaseName, searchFor } from "../base/database.js";
 import { json, request } from "../base/api.js";
 import { confirmed } from "../base/dialog.js";
 import { bytes, count, counted, moment, seconds } from "../base/format.js";
 import { poll } from "../base/poll.js";
-import { may, session } from "../base/session.js";
+import { grantedDatabases, may, mayOn, session } from "../base/session.js";
+import { lastBackupText } from "./last_backup.js";
 
 const LOOK_MS = 2000;
 
@@ -62,10 +63,17 @@ function settingText(value) {
   return value > 0 ? bytes(value) : "none";
 }
 
+/** The settings of a named database; undefined: the user may not see them, or it doesn't exist. */
+async function namedSettings() {
+  if (grantedDatabases() !== null && !mayOn(null, "select")) return undefined;
+  return json(`${basePath}/status?key=store.settings`).catch(() => undefined);
+}
+
 class ClusterPage {
   constructor() {
     this.members = h("tbody");
     this.writes = h("p.writes", { hidden: true });
+    this.lastBackup = h("p.last-backup");
     this.own = h("dl.figures");
     this.settingList = h("dl.figures.settings");
     this.settingsTitle = h("h2", { hidden: true }, `Settings of the database ${databaseName || "default"}`);
@@ -75,7 +83,7 @@ class ClusterPage {
     this.blind = false; // the message says that the node can't be asked
     this.element = h("div.cluster", {}, h("h2", {}, "Members"), this.message,
       h("div.wide", {}, h("table.stacked", {}, h("thead", {}, h("tr", {}, ["Node", "Role", "Address", "Round trip", "Lag", "SQLite"].map((t) => h("th", {}, t)), h("td"))), this.members)),
-      this.writes, h("h2", {}, `This node, ${session.node}`), this.own,
+      this.writes, this.lastBackup, h("h2", {}, `This node, ${session.node}`), this.own,
       h("div.wide", {}, h("table.stacked", {}, h("thead", {}, h("tr", {}, ["Service", "State", "Since", "Restarts"].map((t) => h("th", {}, t)))), this.services)),
       h("h2", {}, "Disk usage"),
       h("div.wide", {}, h("table.stacked.disk", {}, h("thead", {}, h("tr", {}, ["Data", "Size", "Expires"].map((t) => h("th", {}, t)))), this.disk)),
@@ -95,6 +103,7 @@ class ClusterPage {
       const told = new Map((status.store?.nodes ?? []).map((/** @type {any} */ n) => [n.id, n]));
       renew(this.members, nodes.map((/** @type {any} */ n) => this.member(n, told.get(n.id) ?? {}, nodes.length)));
       this.show(status);
+      this.showSettings(databaseName === "" ? status.store?.settings : await namedSettings());
       if (this.blind) this.say("");
     } catch (error) {
       this.say(/** @type {Error} */ (error).message, true);
@@ -128,12 +137,17 @@ class ClusterPage {
       ["Last fsync", seconds((raft.log?.fsync_us_last ?? NaN) / 1e6)],
     ];
     fill(this.own, figures.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value ?? "–"))));
-    this.settingsTitle.hidden = !store.settings;
-    renew(this.settingList, Object.entries(store.settings ?? {}).map(([name, value]) => h("div", { "data-key": name }, h("dt", {}, name), h("dd", {}, settingText(value)))));
+    this.lastBackup.textContent = lastBackupText(status);
     renew(this.disk, diskUse(store).map(([name, size, expiry]) => h("tr", { "data-key": name }, h("th", { scope: "row" }, name),
       h("td.numeric", {}, bytes(size)), h("td", { "data-title": expiry ? "Expires" : null }, expiry))));
     renew(this.services, (status.services?.children ?? []).map((/** @type {any} */ s) => h("tr", { "data-key": s.name }, h("th", { scope: "row" }, s.name),
       h("td", {}, stateOf(s)), h("td", { "data-title": "Since" }, moment(s.since)), h("td.numeric", { "data-title": "Restarts" }, count(s.restarts)))));
+  }
+
+  /** @param {Record<string, boolean | number> | undefined} settings */
+  showSettings(settings) {
+    this.settingsTitle.hidden = !settings;
+    renew(this.settingList, Object.entries(settings ?? {}).map(([name, value]) => h("div", { "data-key": name }, h("dt", {}, name), h("dd", {}, settingText(value)))));
   }
 
   /** @param {string} text @param {boolean} [isError] */

@@ -1,14 +1,11 @@
 // A point in the history, chosen by typing or with a slider.
 import { h } from "../base/dom.js";
+import { timestamp } from "../base/format.js";
 
 const STEPS = 1000, NOW = "-0s", CLOCK_SKEW_MS = 60_000;
 export const TIME_FORMATS = "16:05, 2026-12-20 16:05:30, -10m, a request number, or now";
+const ZONED = /^(?:(\d{4}-\d\d-\d\d)[ T])?(\d\d:[\d:.]+) ?(Z|[+-]\d\d:\d\d)$/;
 const LOCAL = /^(?:(\d{4})-(\d\d)-(\d\d))?(?:(?:^|[ T])(\d\d?):(\d\d)(?::(\d\d)(?:\.(\d{1,3}))?)?)?$/;
-
-/** A local time in a form that the field accepts. @param {Date} date */
-export function localText(date) {
-  return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace("T", " ");
-}
 
 /** Converts "6:20 PM" to "18:20". @param {string} text */
 function with24Hours(text) {
@@ -23,7 +20,11 @@ export function asOfText(typed) {
   const text = with24Hours(typed.trim());
   if (text === "" || /^now$/i.test(text)) return NOW;
   if (/^(\d+|-(\d+(\.\d+)?[a-z]+)+|\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d))$/.test(text)) return text;
-  const parts = LOCAL.exec(text), today = new Date();
+  const zoned = ZONED.exec(text), parts = LOCAL.exec(text), today = new Date();
+  if (zoned) {
+    const time = Date.parse(`${zoned[1] ?? timestamp(today.getTime()).slice(0, 10)}T${zoned[2]}${zoned[3]}`);
+    return Number.isNaN(time) ? undefined : new Date(time).toISOString();
+  }
   if (!parts) return undefined;
   const defaults = [today.getFullYear(), today.getMonth() + 1, today.getDate(), 0, 0, 0];
   const wanted = defaults.map((value, i) => Number(parts[i + 1] ?? value)), [year, month, day, hour, minute, second] = wanted;
@@ -66,7 +67,7 @@ export class TimeField {
 
   followSlider() {
     const time = this.sliderTime;
-    this.text.value = time ? localText(time) : "now";
+    this.text.value = time ? timestamp(time.getTime()) : "now";
   }
 
   get isNow() {
@@ -78,14 +79,14 @@ export class TimeField {
     const asOf = this.isTyped ? asOfText(this.text.value) : this.sliderTime?.toISOString() ?? NOW;
     const isFuture = asOf !== undefined && asOf.includes("T") && Date.parse(asOf) > Math.max(Date.now(), this.newest) + CLOCK_SKEW_MS;
     this.text.ariaInvalid = asOf === undefined || isFuture ? "true" : null;
-    if (isFuture) throw new Error(`${this.label} is in the future: ${localText(new Date(asOf))}. Enter an earlier time, or include the date.`);
+    if (isFuture) throw new Error(`${this.label} is in the future: ${timestamp(asOf)}. Enter an earlier time, or include the date.`);
     if (asOf === undefined) throw new Error(`${this.label} is not a valid time. Enter ${TIME_FORMATS}.`);
     return asOf;
   }
 
   /** Shows the state that the node has found for this point. @param {{index: number, time: string}} state */
   show({ index, time }) {
-    this.state.textContent = `request ${index}, ${localText(new Date(time))}`;
+    this.state.textContent = `request ${index}, ${timestamp(time)}`;
     if (!this.isTyped) return;
     const back = this.isNow ? 0 : Math.max(0, this.newest - Date.parse(time)) / Math.max(1, this.newest - this.oldest);
     this.slider.value = STEPS * (1 - Math.cbrt(back));

@@ -1,11 +1,10 @@
 // The requests that changed a table in a period, and the dialogs that undo one of them (docs/undo.md).
 import { ApiError, FILE_TYPE, json, newKey } from "../base/api.js";
-import { withDatabase } from "../base/database.js";
+import { inDatabase, withDatabase } from "../base/database.js";
 import { show } from "../base/dialog.js";
 import { h, fill } from "../base/dom.js";
-import { count, counted, visible } from "../base/format.js";
+import { count, counted, timestamp, visible } from "../base/format.js";
 import { may } from "../base/session.js";
-import { localText } from "./time_field.js";
 
 /**
  * Parts of the response to GET /db/undo.
@@ -45,7 +44,7 @@ async function confirmUndo(index) {
     statements.length > 0 ? [h("p", {}, "These schema changes are not reverted. To restore a dropped table, run ", h("code", {}, withDatabase(`rqctl undo ${index}`)), " instead."), h("pre.value", {}, statements.join(";\n"))] : null,
     listOmitted("These changes will not be undone:", omitted),
     h("p.quiet", {}, "The undo is one transaction. It doesn't overwrite later writes: such rows are left out and listed."));
-  return await show(`Undo request ${index}?`, [content], [h("button", { value: "", autofocus: true }, "Cancel"), h("button.danger", { value: "yes" }, "Undo")]) === "yes";
+  return await show(`Undo request ${index}${inDatabase()}?`, [content], [h("button", { value: "", autofocus: true }, "Cancel"), h("button.danger", { value: "yes" }, "Undo")]) === "yes";
 }
 
 /** Runs the undo. @param {number} index @returns {Promise<{title: string, content: any[]}>} its outcome */
@@ -59,7 +58,7 @@ async function runUndo(index) {
     const skipped = rows.length > 0 ? [h("p", {}, "These were left out. You can resolve the conflicts and undo the request again."), tableOf(["Table", "Row", "Reason"], rows)] : [];
     const isComplete = rows.length === 0 && omitted.every((/** @type {Omission} */ { kind }) => kind === "autoincrement");
     const extent = done.rows_affected || virtualOnly ? "partly undone" : "not undone";
-    return { title: `Request ${index} was ${isComplete ? "undone" : extent}`, content: [reverted, ...skipped, ...listOmitted("These changes were not undone:", omitted)] };
+    return { title: `Request ${index} was ${isComplete ? "undone" : extent}${inDatabase()}`, content: [reverted, ...skipped, ...listOmitted("These changes were not undone:", omitted)] };
   } catch (error) {
     const isRefused = error instanceof ApiError && (error.status === 503 || (error.status >= 400 && error.status < 500));
     return {
@@ -105,7 +104,7 @@ export class Requests {
   /** @param {WriteRequest} request */
   row({ index, commit_timestamp: time, tables }) {
     const button = h("button", { hidden: !may("load"), onclick: () => this.undo(index, button) }, "Undo …");
-    return h("tr", { "data-request": index }, h("td", {}, `Request ${index}`), h("td", {}, localText(new Date(time))), h("td", {}, tables.map(describe).join("; ")), h("td.actions", {}, button));
+    return h("tr", { "data-request": index }, h("td", {}, `Request ${index}`), h("td", {}, timestamp(time)), h("td", {}, tables.map(describe).join("; ")), h("td.actions", {}, button));
   }
 
   /** @param {number} index @param {HTMLElement} button */

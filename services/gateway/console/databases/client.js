@@ -1,5 +1,6 @@
 // Reads the databases with their usage, and changes them.
 import { json } from "../base/api.js";
+import { timestamp } from "../base/format.js";
 import { may, session } from "../base/session.js";
 
 /**
@@ -22,7 +23,7 @@ async function readUsage() {
   try {
     /** @type {{databases: Database[], nodes: {since: string}[], missing: string[]}} */
     const { databases, nodes, missing } = await json("/usage");
-    const since = new Date(Math.max(...nodes.map((node) => Date.parse(node.since)))).toLocaleString();
+    const since = timestamp(Math.max(...nodes.map((node) => Date.parse(node.since))));
     const note = missing.length > 0 ? `Usage is incomplete: no response from ${missing.join(", ")}.` : `Each node counts requests since its start. The latest start was at ${since}.`;
     return { databases, note, isPartial: missing.length > 0 };
   } catch (error) {

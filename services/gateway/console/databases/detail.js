@@ -3,6 +3,7 @@ import { h } from "../base/dom.js";
 import { urlOf } from "../base/api.js";
 import { copyField } from "../base/copy_field.js";
 import { searchFor } from "../base/database.js";
+import { timestamp } from "../base/format.js";
 import { mayIn, session } from "../base/session.js";
 import { mayManage } from "./client.js";
 import { dropDatabase, forkDatabase, restoreDatabase, switchReadOnly } from "./forms.js";
@@ -15,7 +16,7 @@ export function databaseDetail(submit, listing, database) {
   const button = (/** @type {string} */ text, /** @type {() => void} */ onclick) => h("button", { onclick }, `${text} …`);
   return h("section.one-database", { "aria-label": name },
     h("h2", {}, name, restrictions(database)),
-    created && h("p.quiet", {}, `Created ${new Date(created).toLocaleString()}`),
+    created && h("p.quiet", {}, `Created ${timestamp(created)}`),
     h("div.toolbar", {}, h("a.button", { href: `./${searchFor(name)}#data` }, "Open"),
       mayManage() && button("Fork", () => forkDatabase(submit, database)),
       mayIn(name, "load") && mayIn(name, "past") && button("Restore", () => restoreDatabase(submit, name)),

@@ -1,6 +1,6 @@
 // The live and the dropped databases. It searches and sorts all of them, and draws only the first ones.
 import { fill, h } from "../base/dom.js";
-import { bytes, count, counted } from "../base/format.js";
+import { bytes, count, counted, timestamp } from "../base/format.js";
 import { rowButton } from "../access/form.js";
 import { Download } from "../transfer/download.js";
 import { mayManage } from "./client.js";
@@ -69,7 +69,7 @@ export class DatabaseList {
 
   /** @param {Database[]} dropped */
   droppedSection(dropped) {
-    const time = (/** @type {string} */ title, /** @type {string | undefined} */ at) => h("td", { "data-title": title }, new Date(at ?? "").toLocaleString());
+    const time = (/** @type {string} */ title, /** @type {string | undefined} */ at) => h("td", { "data-title": title }, timestamp(at ?? ""));
     const rows = dropped.slice(0, this.rowsShown).map((d) => h("tr", { "data-key": d.name }, h("th", { scope: "row" }, d.name), h("td", { "data-title": "Size" }, bytes(d.bytes ?? 0)),
       time("Dropped", d.dropped), time("Kept until", d.expires), h("td.actions", {}, rowButton("Undrop", d.name, () => undropDatabase(this.submit, d)))));
     const head = h("tr", {}, ["Name", "Size", "Dropped", "Kept until"].map((title) => h("th", {}, title)), h("td"));

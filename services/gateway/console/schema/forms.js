@@ -1,5 +1,6 @@
 // Forms that write the SQL of a change of the schema, show it, and run it.
 import { h } from "../base/dom.js";
+import { inDatabase } from "../base/database.js";
 import { show } from "../base/dialog.js";
 import { visible } from "../base/format.js";
 import { openSql } from "../sql/page.js";
@@ -47,7 +48,7 @@ export async function form(title, fields, statements, note) {
     }
   };
   const content = h("div.form", { oninput: () => (shown.textContent = sql()) }, fields, shown, note ? h("p.quiet", {}, note) : null, problem);
-  const answer = await show(title, [content], [
+  const answer = await show(`${title}${inDatabase()}`, [content], [
     h("button", { type: "button", onclick: () => close("") }, "Cancel"), h("button", { type: "button", onclick: () => close("sql") }, "Open in SQL editor"), h("button.primary", { onclick: begin }, "Run"),
   ]);
   if (answer === "sql") openSql(sql());

@@ -1,5 +1,6 @@
 // What statements came to: a tab for each, rows, changes or the error, and the buttons that make files of rows.
 import { h, fill } from "../base/dom.js";
+import { inDatabase } from "../base/database.js";
 import { count, counted, seconds } from "../base/format.js";
 import { lacking, may } from "../base/session.js";
 import { Grid } from "../table/grid.js";
@@ -125,7 +126,7 @@ export class Results {
     }
     if (hasRows) return "";
     const changes = result?.changes ?? 0;
-    return h("p.message.quiet", {}, result?.undone ? "Rolled back because another statement failed." : changes > 0 ? `${counted(changes, "row")} changed.` : "Done.");
+    return h("p.message.quiet", {}, result?.undone ? "Rolled back because another statement failed." : changes > 0 ? `${counted(changes, "row")} changed${inDatabase()}.` : `Done${inDatabase()}.`);
   }
 
   /** @param {KeyboardEvent} event */

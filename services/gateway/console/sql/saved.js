@@ -1,5 +1,6 @@
 // Queries with a name: in this browser, or, if somebody wants it, in a table of the database, for all who may read it.
 import { h } from "../base/dom.js";
+import { inDatabase } from "../base/database.js";
 import { confirmed, show } from "../base/dialog.js";
 import { keep, kept } from "../base/keep.js";
 import { mayOn } from "../base/session.js";
@@ -63,7 +64,7 @@ export async function savedQueries(sql) {
   const saving = h("div.toolbar", { hidden: sql.trim() === "" }, name, where, h("button", { onclick: act(async () => {
     if (name.value.trim() === "") throw new Error("Enter a name.");
     const there = (await all()).find((entry) => entry.name === name.value.trim() && entry.where === where.value);
-    if (there && there.sql !== sql && !await confirmed(`Replace ${there.name}?`, "A saved query with this name already exists.", "Replace")) throw new Error("Choose another name.");
+    if (there && there.sql !== sql && !await confirmed(`Replace ${there.name}${there.where === DATABASE ? inDatabase() : ""}?`, "A saved query with this name already exists.", "Replace")) throw new Error("Choose another name.");
     await save(name.value.trim(), sql, where.value);
   }) }, "Save current query"));
   const answer = await show("Saved queries", [saving, problem, found.length > 0 ? h("div.entries", {}, entries) : h("p.quiet", {}, "No saved queries.")], [h("button.primary", { value: "" }, "Close")]);

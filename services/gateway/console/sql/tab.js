@@ -1,6 +1,7 @@
 // A text of SQL with what belongs to it: editor, parameters, results, and a connection to the node.
 import { ApiError } from "../base/api.js";
 import { h, fill } from "../base/dom.js";
+import { inDatabase } from "../base/database.js";
 import { counted, moment, seconds } from "../base/format.js";
 import { confirmed, show } from "../base/dialog.js";
 import { may } from "../base/session.js";
@@ -106,7 +107,7 @@ export class SqlTab {
       const table = allRowsOf(tokens), deletes = tokens.some((t) => /^DELETE$/i.test(t.text));
       if (table === "") continue;
       const rows = may("query") ? await rowsOf(`SELECT count(*) FROM ${table}`).then(([[n]]) => counted(n, "row"), () => "all rows") : "all rows";
-      if (!await confirmed(`${deletes ? "Delete" : "Update"} all rows of ${table}?`, `This ${deletes ? "DELETE" : "UPDATE"} has no WHERE clause. It affects ${rows}.`, deletes ? `Delete ${rows}` : `Update ${rows}`)) return false;
+      if (!await confirmed(`${deletes ? "Delete" : "Update"} all rows of ${table}${inDatabase()}?`, `This ${deletes ? "DELETE" : "UPDATE"} has no WHERE clause. It affects ${rows}.`, deletes ? `Delete ${rows}` : `Update ${rows}`)) return false;
     }
     return true;
   }

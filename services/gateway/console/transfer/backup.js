@@ -3,6 +3,7 @@ import { h } from "../base/dom.js";
 import { basePath, databaseName } from "../base/database.js";
 import { json } from "../base/api.js";
 import { grantedDatabases, may, session } from "../base/session.js";
+import { lastBackupText } from "../cluster/last_backup.js";
 import { Download } from "./download.js";
 
 const FORMS = [
@@ -16,11 +17,16 @@ export class Backup {
     this.forms = FORMS.map(([, , name, what], i) => h("label.option", {}, h("input", { type: "radio", name: "backup", value: i, checked: i === 0 }), h("span", {}, name, h("small", {}, what))));
     this.packed = h("input", { type: "checkbox" });
     this.download = new Download(h("button.primary", { onclick: () => this.start() }, "Back up"));
+    this.lastBackup = h("p.quiet.last-backup");
     this.element = h("section", {}, h("h2", {}, "Backup"),
       h("p", {}, `Saves only the database ${databaseName || "default"}.`,
         grantedDatabases() === null ? [" To save all databases, run ", h("code", {}, "rqctl backup --all FILE"), "."] : null),
       h("fieldset", {}, h("legend.hidden", {}, "Format"), this.forms),
-      h("label.check", {}, this.packed, "Compress with gzip"), h("div.choice", {}, this.download.button), this.download.progress.element);
+      h("label.check", {}, this.packed, "Compress with gzip"), h("div.choice", {}, this.download.button), this.download.progress.element, this.lastBackup);
+  }
+
+  async showLastBackup() {
+    if (may("status")) this.lastBackup.textContent = await json("/status").then(lastBackupText, () => "");
   }
 
   /** How large it will be, as far as that is known. @param {number} form */

@@ -23,7 +23,7 @@ export class Download {
       const all = await size;
       const answer = await request(path, { signal: stop.signal });
       const file = await this.receive(/** @type {ReadableStream<Uint8Array>} */ (answer.body), all);
-      save(file, `${stem}-${new Date().toISOString().slice(0, 16).replace(/\D/g, "")}.${ending}`);
+      save(file, `${stem}-${new Date().toISOString().slice(0, 16).replace(/\D/g, "")}Z.${ending}`);
       this.progress.end(`Saved ${bytes(file.size)} in ${seconds((performance.now() - this.progress.since) / 1000)}.`);
     } catch (error) {
       this.progress.end(stop.signal.aborted ? "Stopped. No file was saved." : `The backup failed: ${/** @type {Error} */ (error).message}`, true);

@@ -1,6 +1,6 @@
 // Sends a file to /db/load.
 import { h } from "../base/dom.js";
-import { databaseName } from "../base/database.js";
+import { inDatabase, theDatabase } from "../base/database.js";
 import { FILE_TYPE, urlOf } from "../base/api.js";
 import { confirmed } from "../base/dialog.js";
 import { bytes, counted, seconds } from "../base/format.js";
@@ -40,7 +40,7 @@ function outcome(sent) {
   const { results, error, code } = JSON.parse(text), failed = error ?? results?.find((/** @type {any} */ r) => r.error)?.error;
   if (failed) return { text: failed, isError: true, isRefused: !MAY_BE_LOADED.has(code) };
   const rows = results?.[0]?.rows_affected;
-  return { text: rows === undefined ? "Loaded." : `Loaded ${counted(rows, "row")}.`, isError: false };
+  return { text: `Loaded${rows === undefined ? "" : ` ${counted(rows, "row")}`}${inDatabase("into")}.`, isError: false };
 }
 
 export class Load {
@@ -85,7 +85,7 @@ export class Load {
   async start() {
     const file = /** @type {File} */ (this.file), table = this.tableLabel.hidden ? "" : this.table.value.trim();
     const replaces = this.kind === "sqlite" || (this.kind === "packed" && table === "");
-    if (replaces && !await confirmed(databaseName === "" ? "Replace the database?" : `Replace the database ${databaseName}?`, `A SQLite file replaces the whole database on all nodes. Back up first if you may need the current data.`, "Replace")) return;
+    if (replaces && !await confirmed(`Replace ${theDatabase()}?`, `A SQLite file replaces the whole database on all nodes. Back up first if you may need the current data.`, "Replace")) return;
     if (table !== "" && !await this.makeTable(table)) return;
     await fetch(urlOf("/db/load")); // so that the browser knows that it is to send its password, before it sends the file
     const sending = new XMLHttpRequest();

@@ -8,8 +8,11 @@ export const transferPage = {
   name: "transfer",
   title: "Load & backup",
   needs: () => (may("load") || may("backup") ? "" : "load"),
-  create: () => ({
-    element: h("div.transfer", {}, may("load") ? new Load().element : null, may("backup") ? new Backup().element : null),
-    shown: () => {},
-  }),
+  create: () => {
+    const backup = may("backup") ? new Backup() : null;
+    return {
+      element: h("div.transfer", {}, may("load") ? new Load().element : null, backup?.element ?? null),
+      shown: () => backup?.showLastBackup(),
+    };
+  },
 };
