@@ -42,7 +42,8 @@ static const char *find_target(control *c, const control_task *task) {
         if (task->question_for_all == NULL || is_selected)
                 return task->question;
         c->target = (target_database) {0};
-        (void) strcpy(c->target.note, has_note ? " (all databases)" : "");
+        if (has_note)
+                c->target = (target_database) { .note = " (all databases)" };
         return task->question_for_all;
 }
 

@@ -247,6 +247,8 @@ static result compare(mirror *m) {
 static void tell(mirror *m) {
         control *c = m->c;
         char object[96];
+        if (!c->once) /* the cluster may have been down at the start */
+                c->target = target_database_find(&c->s);
         (void) snprintf(object, sizeof object, "{\"index\":%llu,\"pages\":%u,\"changed\":%u}",
                         (unsigned long long) m->answer.index, m->pages, m->changed);
         if (c->s.style.form == ROWS_JSON)
