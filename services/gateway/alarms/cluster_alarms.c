@@ -45,3 +45,13 @@ json_t *cluster_alarms(const json_t *own, const char *own_id, const json_t *node
         }
         return all;
 }
+
+void cluster_alarms_name_databases(json_t *all, const node_alarm *named, const node_alarm *by_id, size_t count) {
+        json_t *one;
+        size_t i;
+        json_array_foreach(all, i, one)
+                for (size_t k = 0; k < count; k++)
+                        if (by_id[k].raised && by_id[k].rank == named[k].rank &&
+                            strcmp(text_of(one, "text"), by_id[k].text) == 0)
+                                (void) json_object_set_new(one, "text", json_string(named[k].text));
+}

@@ -289,13 +289,15 @@ static json_t *find_key(json_t *root, rq_bytes key) {
 static bool may_know(const void *ex, uint64_t id, const char *name) { return permit_sees_name(ex, id, name); }
 
 static void add_alarms(json_t *root, const exchange *ex) {
-        node_alarm list[ALARMS_MAX];
-        const size_t count = alarm_watch_judge(ex, (alarm_reader) { may_know, ex }, list);
-        json_t *own = alarms_json(list, count);
+        node_alarm list[ALARMS_MAX], by_id[ALARMS_MAX];
+        const size_t count = alarm_watch_judge(ex, (alarm_reader) { may_know, ex }, list),
+                     by_id_count = alarm_watch_judge(ex, (alarm_reader) {0}, by_id);
+        json_t *own = alarms_json(list, count),
+               *all = cluster_alarms(own, ex->gw->config->node_id,
+                                     json_object_get(documents_of(ex, DOCUMENT_OF_CONSENSUS), "nodes"));
+        cluster_alarms_name_databases(all, list, by_id, count < by_id_count ? count : by_id_count);
         (void) json_object_set_new(root, "alarms", own);
-        (void) json_object_set_new(root, "cluster_alarms",
-                                   cluster_alarms(own, ex->gw->config->node_id,
-                                                  json_object_get(documents_of(ex, DOCUMENT_OF_CONSENSUS), "nodes")));
+        (void) json_object_set_new(root, "cluster_alarms", all);
         set_text(root, "settings_for_restart", alarm_watch_changed_settings(ex->gw));
 }
 

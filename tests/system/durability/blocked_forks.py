@@ -54,6 +54,7 @@ def fill(directory):
 def block(c, small, healthy, source, name):
     change(c, healthy, "POST", "/databases/%s/fork/%s" % (source, name))
     wait_for("the alarm", LONG, lambda: is_blocked(small), 0.2)
+    c.check(b"database %s: cannot be copied" % name.encode() in ask(small, "GET", "/status?key=alarms", timeout=LONG).body, "the alarm names the fork")
     return "/databases/" + name
 
 

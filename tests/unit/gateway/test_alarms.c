@@ -222,6 +222,29 @@ static void backups(void **state) {
                "the last automatic backup failed verification: it is cut off");
 }
 
+static bool knows_shop(const void *arg, uint64_t database, const char *name) {
+        (void) arg, (void) database;
+        return strcmp(name, "shop") == 0;
+}
+
+static void names_of_databases(void **state) {
+        static const char store[] = "{\"alarms\":{\"apply_stopped\":true},\"alarm_databases\":{\"apply_stopped\":{"
+                                    "\"count\":12,\"first\":[{\"id\":0,\"name\":\"default\"},{\"id\":5,\"name\":"
+                                    "\"shop\"},{\"id\":7,\"name\":\"wiki\"},{\"id\":9}]}}}";
+        const judged named = judge(NULL, store, NULL, (alarm_facts) { .ready = true, .reader = { knows_shop, NULL } }),
+                     by_id = judge(NULL, store, NULL, (alarm_facts) { .ready = true });
+        (void) state;
+        expect(&named, 0, "apply_stopped", RQ_HEALTH_CRITICAL,
+               "databases default, shop, id 7, id 9 and 8 more: a log entry cannot be applied");
+        expect(&by_id, 0, "apply_stopped", RQ_HEALTH_CRITICAL,
+               "databases default, id 5, id 7, id 9 and 8 more: a log entry cannot be applied");
+        json_t *of_members = alarms_json(by_id.list, by_id.count);
+        cluster_alarms_name_databases(of_members, named.list, by_id.list, named.count);
+        assert_string_equal(json_string_value(json_object_get(json_array_get(of_members, 0), "text")),
+                            named.list[0].text);
+        json_decref(of_members);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_healthy_node),
@@ -235,6 +258,7 @@ int main(void) {
                 cmocka_unit_test(authorities_and_addresses),
                 cmocka_unit_test(of_all_members),
                 cmocka_unit_test(backups),
+                cmocka_unit_test(names_of_databases),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
