@@ -14,6 +14,7 @@
 #include "base/cleanup.h"
 #include "base/json_text.h"
 #include "base/rng.h"
+#include "base/sqlite_file.h"
 #include "base/whole_io.h"
 #include "objects/object_kinds.h"
 
@@ -337,6 +338,9 @@ static rq_err put_finish(object_put *base, rq_buf *problem) {
         struct stat st;
         if (latest == NULL || own == NULL)
                 return RQ_ENOMEM;
+        rq_err r = sqlite_file_check_replaceable(put->path, problem);
+        if (r < 0)
+                return r;
         if (fsync(put->fd) < 0 || fstat(put->fd, &st) < 0)
                 return failed(problem, "sync", put->temporary);
         /* Now, so that the time can't change later; and a full server may say so only here. */
@@ -351,7 +355,7 @@ static rq_err put_finish(object_put *base, rq_buf *problem) {
                 meta_of(&st, &before);
                 read_id(put->folder, put->path, &before);
         }
-        rq_err r = put->meta.has_id ? write_metadata(put, own, before.has_id ? &before : NULL, problem) : RQ_OK;
+        r = put->meta.has_id ? write_metadata(put, own, before.has_id ? &before : NULL, problem) : RQ_OK;
         if (r < 0)
                 return r;
         /* At no time does the new object have the old one's id. */

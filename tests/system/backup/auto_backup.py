@@ -245,6 +245,13 @@ def backups_that_are_asked_for(case):
         execute(leader, "INSERT INTO t VALUES(1)")
         done = now(case, node)
         case.check(done.returncode == 0 and re.match(r"Backed up to dir:.*: \d+ bytes\n$", done.stdout) and case.rows() == rows, "%s: %s" % (node.node_id, done))
+    wal = os.path.join(case.backups, "b.sqlite-wal")
+    with open(wal, "wb") as f:
+        f.write(b"of a program that has opened the backup")
+    execute(leader, "INSERT INTO t VALUES(1)")
+    done = now(case, leader)
+    case.check(done.returncode == 1 and wal in done.stderr and case.rows() == rows, "next to an old WAL: %s" % done)
+    os.remove(wal)
     # In the first moment after a start: it is waited for.
     leader.stop()
     leader.start()
