@@ -13,7 +13,8 @@ enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS
        ONCE, REPLACE,
        FIRST_CHECKED, STRICT = FIRST_CHECKED, ALL, LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT,
        FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
-       OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, SETTING /* plus a setting_id */ };
+       OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW,
+       SETTING /* plus a setting_id */ };
 
 const task_option option_table[] = {
         { { "status" }, "--watch", "refresh every two seconds" },
@@ -41,10 +42,16 @@ const task_option option_table[] = {
         { { "migrate" }, "--status", "only show each database's version" },
         { { "migrate" }, "--dry-run", "try the files, and keep nothing" },
         { { "migrate" }, "--baseline VERSION", "adopt existing databases: only record the files up to this one" },
+        { { "migrate" }, "--convention TOOL", "read the directory as this tool does, such as prisma, or plain" },
+        { { "migrate" }, "--placeholder NAME=VALUE", "the value of ${NAME} in the files of Flyway or goose" },
+        { { "migrate" }, "--out-of-order", "also run files that sort before an applied one" },
+        { { "migrate" }, "--skip FILE", "record this file without running it" },
+        { { "migrate" }, "--allow FILE", "run this file despite a refusal that suggests this option" },
         { { "migrate" }, "--jobs N", "databases at a time (default: 8)" },
         { { "database usage" }, "--sort COLUMN", "size, reads, writes, time, refusals or errors; largest first" },
         { { "database drop" }, "--with-owner", "also remove the users and roles that exist only for it, permanently" },
-        { { "database restore" }, "--force", "accept an inexact state, or a restore that cannot be reversed" },
+        { { "database restore", "migrate" }, "--force",
+          "accept an inexact or irreversible restore, or extend a baseline" },
         { { "backup", "dump", "database fork", "database restore" }, "--as-of TIME",
           "use a past state: a request, 16:05, or -10m" },
         { { "backup", "load", "restore" }, "--all", "all databases and their settings, as one tar archive" },
@@ -124,7 +131,9 @@ static const struct option flags[] = {
         { "wait", required_argument, NULL, WAIT },
         { "databases", required_argument, NULL, DATABASES }, { "jobs", required_argument, NULL, JOBS },
         { "status", no_argument, NULL, STATUS },             { "dry-run", no_argument, NULL, DRY_RUN },
-        { "baseline", required_argument, NULL, BASELINE },
+        { "baseline", required_argument, NULL, BASELINE },   { "convention", required_argument, NULL, CONVENTION },
+        { "skip", required_argument, NULL, SKIP },           { "placeholder", required_argument, NULL, PLACEHOLDER },
+        { "allow", required_argument, NULL, ALLOW },         { "out-of-order", no_argument, NULL, OUT_OF_ORDER },
         { "connections", required_argument, NULL, CONNECTIONS },
         { "seconds", required_argument, NULL, SECONDS },
         { "rate", required_argument, NULL, RATE },
@@ -216,8 +225,28 @@ static rq_err take_migrate_mode(control *c, migrate_mode mode) {
                 session_usage_error(&c->s, "pass only one of --status, --dry-run and --baseline");
                 return RQ_EINVAL;
         }
-        c->migrate = (migrate_options) { .mode = mode, .baseline = optarg };
+        c->migrate.mode = mode;
+        c->migrate.baseline = mode == MIGRATE_BASELINE ? optarg : NULL;
         return RQ_OK;
+}
+
+static rq_err take_word(control *c, option_words *list) {
+        size_t count = 0;
+        while (list->words[count] != NULL)
+                count++;
+        if (count == OPTION_WORDS_MAX) {
+                session_usage_error(&c->s, "an option can be repeated at most %d times", OPTION_WORDS_MAX);
+                return RQ_EINVAL;
+        }
+        list->words[count] = optarg;
+        return RQ_OK;
+}
+
+static rq_err take_placeholder(control *c) {
+        if (strchr(optarg, '=') != NULL)
+                return take_word(c, &c->migrate.placeholders);
+        session_usage_error(&c->s, "--placeholder takes NAME=VALUE, not %s", optarg);
+        return RQ_EINVAL;
 }
 
 static uint64_t checked_bit(int flag) {
@@ -270,6 +299,11 @@ static rq_err take(void *arg, int flag) {
         case STATUS: return take_migrate_mode(c, MIGRATE_STATUS);
         case DRY_RUN: return take_migrate_mode(c, MIGRATE_DRY_RUN);
         case BASELINE: return take_migrate_mode(c, MIGRATE_BASELINE);
+        case CONVENTION: c->migrate.convention = optarg; return RQ_OK;
+        case PLACEHOLDER: return take_placeholder(c);
+        case OUT_OF_ORDER: c->migrate.is_out_of_order = true; return RQ_OK;
+        case SKIP: return take_word(c, &c->migrate.skipped);
+        case ALLOW: return take_word(c, &c->migrate.allowed);
         case 'v': (void) puts("rqctl " RQ_VERSION); exit(EXIT_SUCCESS);
         case 'h': c->help = true; return RQ_OK;
         case CONNECTIONS:

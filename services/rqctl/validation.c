@@ -26,6 +26,8 @@ static const char *conflicting_options(const control *c, const control_task *tas
                 return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME";
         if ((c->from != NULL || c->to != NULL) && task->run == control_migrate)
                 return "migrate takes neither --from nor --to: it applies all missing files";
+        if (c->databases.force && task->run == control_migrate && c->migrate.mode != MIGRATE_BASELINE)
+                return "migrate takes --force only with --baseline";
         if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
             task->run != control_init && task->run != control_add && task->run != control_install &&
             task->run != control_renew)

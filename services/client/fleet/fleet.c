@@ -119,6 +119,19 @@ void fleet_clear_progress(fleet_job *job) {
         (void) pthread_mutex_unlock(&job->fleet->lock);
 }
 
+void fleet_warn(fleet_job *job, const char *format, ...) {
+        RQ_CLEANUP(rq_freep) char *text = NULL;
+        va_list args;
+        va_start(args, format);
+        if (vasprintf(&text, format, args) < 0)
+                text = NULL;
+        va_end(args);
+        (void) pthread_mutex_lock(&job->fleet->lock);
+        progress_clear(&job->fleet->progress);
+        session_warning(job->fleet->s, "%s", text ?: "out of memory");
+        (void) pthread_mutex_unlock(&job->fleet->lock);
+}
+
 bool fleet_fail(fleet_job *job, error_code code, const char *format, ...) {
         fleet_error error = { .code = code }; /* an argument may be the previous text */
         va_list args;

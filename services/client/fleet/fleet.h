@@ -52,6 +52,9 @@ void fleet_await_turn(fleet_job *job);
 /* To be called during the job's turn, before it prints. */
 void fleet_clear_progress(fleet_job *job);
 
+/* Prints a warning at once, whether or not it is the job's turn. */
+void fleet_warn(fleet_job *job, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 /* Sends a request. default_timeout applies without --http-timeout; NULL: the node's.
  * False: the status is not 200, and job->error says why. */
 bool fleet_send(fleet_job *job, http_request request, const char *default_timeout, http_answer *answer);

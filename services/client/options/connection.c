@@ -455,27 +455,28 @@ static void make_grammar(grammar *g, const char *own_letters, const struct optio
                         own_letters + (own_letters[0] == '-'));
 }
 
-/* The options that were added after version 0.5. They don't make an abbreviation of an older option ambiguous. */
-static bool is_recent(const struct option *o) {
-        static const char *const names[] = { "baseline", "concurrent", "databases", "dry-run", "force", "jobs", "sort",
-                                             "status", "with-owner", "write" };
-        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-                if (strcmp(o->name, names[i]) == 0)
-                        return true;
-        return false;
-}
+/* The options of each version after 0.5, newest first. None makes an abbreviation of an older option ambiguous. */
+static const char *const recent_options[] = {
+        " allow convention out-of-order placeholder skip spreadsheet ",
+        " baseline concurrent databases dry-run force jobs sort status with-owner write ",
+};
 
 static int next_option(int argc, char **argv, const grammar *g) {
-        const int flag = getopt_long(argc, argv, g->letters, g->options, NULL);
-        if (flag != '?' || optopt != 0)
-                return flag;
-        grammar older = {0};
-        size_t count = 0;
-        for (const struct option *o = g->options; o->name != NULL; o++)
-                if (!is_recent(o))
-                        older.options[count++] = *o;
-        optind--;
-        return getopt_long(argc, argv, g->letters, older.options, NULL);
+        grammar older = *g;
+        int flag = getopt_long(argc, argv, g->letters, g->options, NULL);
+        for (size_t i = 0; i < sizeof recent_options / sizeof recent_options[0] && flag == '?' && optopt == 0; i++) {
+                size_t count = 0;
+                for (const struct option *o = older.options; o->name != NULL; o++) {
+                        char word[64];
+                        (void) snprintf(word, sizeof word, " %s ", o->name);
+                        if (strstr(recent_options[i], word) == NULL)
+                                older.options[count++] = *o;
+                }
+                older.options[count] = (struct option) {0};
+                optind--;
+                flag = getopt_long(argc, argv, g->letters, older.options, NULL);
+        }
+        return flag;
 }
 
 bool connection_has_option(int argc, char **argv, const char *own_letters, const struct option *own, int sought) {

@@ -1,5 +1,6 @@
 /* rqctl migrate: the command and its report. */
 #include "base/cleanup.h"
+#include "client/session/target.h"
 #include "migrate/migration_job.h"
 #include "migrate/tasks.h"
 #include "task/documents.h"
@@ -7,6 +8,7 @@
 typedef struct migration {
         migration_run run;
         selection chosen;
+        target_database target; /* without --databases */
         size_t ended_count; /* the later databases were skipped */
 } migration;
 
@@ -28,7 +30,7 @@ static void migration_done(migration *m) {
         }
         free(m->run.outcomes);
         migration_files_done(&m->run.list);
-        migration_script_done(&m->run.baseline);
+        free(m->run.is_needed);
         selection_done(&m->chosen);
 }
 
@@ -36,7 +38,7 @@ static state state_of(const migration *m, size_t index) {
         const migration_outcome *o = &m->run.outcomes[index];
         if (index >= m->ended_count)
                 return STATE_SKIPPED;
-        return o->has_failed ? STATE_FAILED : o->present_count < m->run.list.count ? STATE_PENDING : STATE_CURRENT;
+        return o->has_failed ? STATE_FAILED : o->pending_count > 0 ? STATE_PENDING : STATE_CURRENT;
 }
 
 static const char *name_of(const migration *m, size_t index) {
@@ -62,15 +64,13 @@ static void put_number(rq_buf *row, size_t number, bool is_known) {
 
 static void show_databases(control *c, const migration *m, bool is_json) {
         RQ_CLEANUP(rq_buf_done) rq_buf rows = {0}, row = {0};
-        const migration_files *list = &m->run.list;
         (void) rq_buf_append_text(&row, "[");
         for (size_t i = 0; i < m->chosen.count; i++) {
                 const migration_outcome *o = &m->run.outcomes[i];
-                const char *version = o->present_count > 0 ? list->files[o->present_count - 1].record.version : NULL;
                 put_text(&row, name_of(m, i));
                 put_text(&row, state_names[state_of(m, i)]);
-                put_text(&row, o->version ?: version);
-                put_number(&row, list->count - o->present_count, o->is_known && o->version == NULL);
+                put_text(&row, o->version);
+                put_number(&row, o->pending_count, o->is_known);
                 if (is_json) {
                         put_number(&row, o->applied_count, true);
                         put_text(&row, o->file != NULL ? o->file->record.name : NULL);
@@ -93,18 +93,36 @@ static void show_failure(control *c, const char *database, const migration_outco
                                 o->error ?: "out of memory");
 }
 
+static void show_refused_files(control *c, const migration_run *run) {
+        for (size_t i = 0; i < run->list.count; i++) {
+                const migration_file *file = &run->list.files[i];
+                char line[24] = "";
+                if (file->text.line > 0)
+                        (void) snprintf(line, sizeof line, ":%zu", file->text.line);
+                if (run->is_needed[i] && file->text.problem != NULL)
+                        session_error(&c->s, "%s%s: %s", file->record.name, line, file->text.problem);
+        }
+}
+
+static const char *last_version(const migration_files *list) {
+        size_t i = list->count - 1;
+        while (i > 0 && (list->files[i].is_excluded || migration_file_repeats(&list->files[i])))
+                i--;
+        return list->files[i].record.version;
+}
+
 static void show_summary(control *c, const migration *m) {
+        const char *verb = verbs[m->run.options->mode].summary;
         size_t counts[STATE_COUNT] = {0}, file_count = 0, changed_count = 0;
         for (size_t i = 0; i < m->chosen.count; i++) {
                 counts[state_of(m, i)]++;
                 file_count += m->run.outcomes[i].applied_count;
                 changed_count += m->run.outcomes[i].applied_count > 0;
         }
-        if (verbs[m->run.mode].summary != NULL)
-                control_done(c, "%s %zu migration%s in %zu database%s.", verbs[m->run.mode].summary, file_count,
-                             file_count == 1 ? "" : "s", changed_count, changed_count == 1 ? "" : "s");
-        (void) fprintf(c->s.out, "Databases: %zu at version %s", counts[STATE_CURRENT],
-                       m->run.list.files[m->run.list.count - 1].record.version);
+        if (verb != NULL)
+                control_done(c, "%s %zu migration%s in %zu database%s.%s", verb, file_count, file_count == 1 ? "" : "s",
+                             changed_count, changed_count == 1 ? "" : "s", m->target.note);
+        (void) fprintf(c->s.out, "Databases: %zu at version %s", counts[STATE_CURRENT], last_version(&m->run.list));
         for (state s = STATE_PENDING; s < STATE_COUNT; s++)
                 if (counts[s] > 0)
                         (void) fprintf(c->s.out, ", %zu %s", counts[s], state_names[s]);
@@ -113,10 +131,11 @@ static void show_summary(control *c, const migration *m) {
 
 static void report(control *c, const migration *m) {
         const bool is_json = c->s.style.form == ROWS_JSON;
-        if (is_json || m->run.mode == MIGRATE_STATUS)
+        if (is_json || m->run.options->mode == MIGRATE_STATUS)
                 show_databases(c, m, is_json);
+        show_refused_files(c, &m->run);
         for (size_t i = 0; i < m->ended_count; i++)
-                if (m->run.outcomes[i].has_failed)
+                if (m->run.outcomes[i].has_failed && !m->run.outcomes[i].lacks_refused_file)
                         show_failure(c, name_of(m, i), &m->run.outcomes[i]);
         if (m->ended_count < m->chosen.count)
                 session_error(&c->s, "stopped before %s: %s. Run the command again to continue",
@@ -125,31 +144,34 @@ static void report(control *c, const migration *m) {
                 show_summary(c, m);
 }
 
-static bool prepare_baseline(control *c, migration_run *run) {
-        char version[MIGRATION_VERSION_BYTES];
-        if (migration_version_read(c->migrate.baseline, version))
-                run->baseline_count = migration_files_find(&run->list, rq_bytes_text(version));
+static bool find_baseline(control *c, migration_run *run) {
+        const char *baseline = run->options->baseline;
+        if (baseline == NULL || strcmp(baseline, "none") == 0)
+                return true;
+        run->baseline_count = migration_files_find(&run->list, baseline);
         if (run->baseline_count == 0)
-                session_error(&c->s, "--baseline %s: no file has this number", c->migrate.baseline);
-        for (size_t i = 0; i < run->baseline_count && !c->s.failed; i++)
-                if (migration_script_record(&run->baseline, &run->list.files[i].record) < 0)
-                        session_error(&c->s, "out of memory");
-        return !c->s.failed;
+                session_error(&c->s, "--baseline %s: no file has this number", baseline);
+        return run->baseline_count > 0;
 }
 
 void control_migrate(control *c, int count, char **words) {
-        RQ_CLEANUP(migration_done) migration m = { .run.mode = c->migrate.mode };
+        RQ_CLEANUP(migration_done) migration m = {
+                .run = { .options = &c->migrate, .directory = words[1], .is_forced = c->databases.force } };
         (void) count;
         c->fleet.patience_us = c->wait_us;
-        if (!migration_files_read(&c->s, words[1], &m.run.list) ||
-            (m.run.mode == MIGRATE_BASELINE && !prepare_baseline(c, &m.run)) ||
+        if (!migration_files_read(&c->s, words[1], &c->migrate, &m.run.list) || !find_baseline(c, &m.run) ||
             !selection_read(&c->s, c->fleet.patterns, c->fleet.patience_us, &m.chosen))
                 return;
+        m.run.is_single = m.chosen.count == 1;
+        m.run.is_needed = calloc(m.run.list.count, sizeof *m.run.is_needed);
         m.run.outcomes = calloc(m.chosen.count, sizeof *m.run.outcomes);
-        if (m.run.outcomes == NULL) {
+        if (m.run.is_needed == NULL || m.run.outcomes == NULL) {
                 session_error(&c->s, "out of memory");
                 return;
         }
-        m.ended_count = fleet_run(&c->s, &c->fleet, &m.chosen, verbs[m.run.mode].progress, migration_job_run, &m.run);
+        if (c->fleet.patterns == NULL)
+                m.target = target_database_find(&c->s);
+        m.ended_count = fleet_run(&c->s, &c->fleet, &m.chosen, verbs[c->migrate.mode].progress, migration_job_run,
+                                  &m.run);
         report(c, &m);
 }

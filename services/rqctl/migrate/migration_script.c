@@ -8,11 +8,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/json_text.h"
 #include "base/sql_pragma.h"
 #include "base/sql_scan.h"
-#include "base/utf8.h"
 #include "client/core/statements.h"
 #include "client/show/value.h"
 
@@ -21,9 +21,13 @@
 
 typedef struct builder {
         migration_script *script;
+        const migration_rules *rules;
         size_t offset;         /* of the current statement, or of the problem */
         size_t begin_offset;   /* of the file's open BEGIN, or SIZE_MAX */
         bool enforces, defers; /* foreign keys, at the current statement */
+        bool holds_keys_off;   /* until the file ends */
+        bool has_control;      /* a BEGIN or COMMIT */
+        bool leaves_wrapper;   /* the first of these is a COMMIT, of the transaction that sqlx begins for a file */
         bool has_renamed;
         rq_buf dropped;        /* since then: the names, as literals that each follow a comma */
         size_t dropped_offset; /* of the last of these statements */
@@ -65,21 +69,6 @@ static void set_foreign_keys(builder *b, bool on) {
         b->enforces = on;
 }
 
-static void add_position_check(builder *b, const migration_record *record) {
-        if (record->position == 1)
-                add_sql(b, STEP_OWN, "CREATE TABLE IF NOT EXISTS rq_migrations(id INTEGER PRIMARY KEY, version TEXT "
-                        "NOT NULL, name TEXT NOT NULL, sha256 TEXT NOT NULL, applied_at TEXT NOT NULL)");
-        add_sql(b, STEP_IS_NEXT, FAIL_WITH("n") "FROM (SELECT count(*) AS n FROM main.rq_migrations) WHERE n <> %zu",
-                record->position - 1);
-}
-
-static void add_record(builder *b, const migration_record *record) {
-        RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
-        add_sql(b, STEP_OWN, "INSERT INTO main.rq_migrations(version, name, sha256, applied_at) VALUES('%s', %s, '%s', "
-                "strftime('%%Y-%%m-%%dT%%H:%%M:%%SZ'))", record->version, quote(b, rq_bytes_text(record->name), &name),
-                record->sha256);
-}
-
 /* Tries the DROP TABLE without foreign key actions. The orphans are then the rows that the actions would change. */
 static void add_drop_check(builder *b, rq_bytes sql, rq_bytes table) {
         RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
@@ -106,6 +95,12 @@ static void add_drop_check(builder *b, rq_bytes sql, rq_bytes table) {
 static void add_dangling_check(builder *b) {
         b->offset = b->dropped_offset;
         if (b->dropped.size > 0)
+                b->error = b->error ?: rq_buf_printf(&b->script->leftovers,
+                        "SELECT s.type, substr(s.name, 1, 200) AS name, d.value AS dropped FROM json_each(json_array("
+                        "%s)) AS d, main.sqlite_schema AS s WHERE s.type IN ('trigger', 'view') AND instr(lower(s.sql)"
+                        ", lower(format('\"%%w\"', d.value))) AND d.value COLLATE NOCASE NOT IN (SELECT name FROM "
+                        "main.sqlite_schema) LIMIT 20", (const char *) b->dropped.data + 1);
+        if (b->dropped.size > 0 && !b->rules->is_allowed)
                 add_sql(b, STEP_NO_DANGLING,
                         FAIL_WITH("t.name") "FROM main.sqlite_schema AS t, pragma_foreign_key_list(t.name, 'main') AS "
                         "k WHERE t.type = 'table' AND k.\"table\" COLLATE NOCASE IN (%s) AND k.\"table\" COLLATE "
@@ -145,6 +140,9 @@ static const char *add_pragma(builder *b, rq_bytes sql) {
                 if (value == SQL_BOOLEAN_UNKNOWN)
                         return "this PRAGMA takes ON or OFF";
                 const bool is_keys = sql_word_is(pragma.name, "foreign_keys"), on = value == SQL_BOOLEAN_ON;
+                if (is_keys && b->holds_keys_off)
+                        return NULL;
+                b->holds_keys_off |= is_keys && !on && b->rules->convention->keeps_keys_off;
                 *(is_keys ? &b->enforces : &b->defers) = on;
                 /* Nodes before version 0.7 read some numbers differently. */
                 add_sql(b, STEP_OF_FILE, "PRAGMA %sforeign_keys = %s", is_keys ? "" : "defer_", on ? "ON" : "OFF");
@@ -165,7 +163,8 @@ static const char *absorb(builder *b, rq_bytes sql, bool begins) {
                         return "unexpected text after BEGIN or COMMIT. Is a semicolon missing?";
                 at += word.size;
         }
-        b->begin_offset = begins ? b->offset : SIZE_MAX;
+        b->leaves_wrapper |= !RQ_TAKE(b->has_control, true) && !begins;
+        b->begin_offset = begins && !b->leaves_wrapper ? b->offset : SIZE_MAX;
         return NULL;
 }
 
@@ -182,7 +181,8 @@ static const char *add_statement(builder *b, rq_bytes sql) {
         if (sql.data[0] == '.' || sql.data[0] == '\\')
                 return "a migration cannot contain shell commands, only SQL";
         if (sql_word_is(word, "vacuum"))
-                return "VACUUM cannot run in a migration's transaction. Use rqsql --databases PATTERN --write VACUUM";
+                return b->rules->is_allowed ? NULL : "VACUUM cannot run in a migration's transaction. Use rqsql "
+                        "--databases PATTERN --write VACUUM; --allow with this file's name leaves the statement out";
         if (sql_word_is(word, "pragma"))
                 return add_pragma(b, sql);
         const bool drops = statement_drops_table(sql, &table);
@@ -205,12 +205,19 @@ static size_t skip_to_statement(rq_bytes text, size_t at) {
         return at;
 }
 
-static const char *add_statements(builder *b, rq_bytes text) {
+static const char *add_check(builder *b, rq_bytes sql) {
+        sql.size -= sql.data[sql.size - 1] == ';';
+        if (sql.size > 0)
+                add_sql(b, STEP_CHECK, FAIL_WITH("''") "WHERE (%.*s\n) IS NOT TRUE", (int) sql.size, sql.data);
+        return NULL;
+}
+
+static const char *add_statements(builder *b, rq_bytes text, const char *(*add_one)(builder *b, rq_bytes sql)) {
         for (size_t at = 0; (at = skip_to_statement(text, at)) < text.size;) {
                 rq_bytes sql = rq_bytes_of(text.data + at, text.size - at);
                 sql.size = statement_end(&(statement_scan) {0}, sql) ?: sql.size;
                 b->offset = at;
-                const char *problem = add_statement(b, sql);
+                const char *problem = add_one(b, sql);
                 if (problem != NULL)
                         return problem;
                 at += sql.size;
@@ -219,88 +226,56 @@ static const char *add_statements(builder *b, rq_bytes text) {
         return b->begin_offset != SIZE_MAX ? "this BEGIN has no COMMIT. Is the file complete?" : NULL;
 }
 
-typedef enum marker { MARKER_NONE, MARKER_UP, MARKER_DOWN, MARKER_MAYBE_DOWN, MARKER_VARIABLES } marker;
-
-/* Recognizes the comments of goose, sql-migrate, dbmate, Play, MyBatis, tern, and several tools for Node.js. */
-static marker marker_of(rq_bytes comment) {
-        static const struct { const char *pattern; marker marker; } markers[] = {
-                { "@(+gooseup|+migrateup*|migrate:up*|!ups|up|upmigration)", MARKER_UP },
-                { "@(+goosedown*|+migratedown*|migrate:down*|!downs|//@undo|createabove/dropbelow)", MARKER_DOWN },
-                { "@(down|downmigration)", MARKER_MAYBE_DOWN },
-                { "+gooseenvsubon", MARKER_VARIABLES },
-        };
-        uint8_t words[64];
-        size_t size = 0;
-        for (size_t i = 0; i < comment.size && size < sizeof words; i++)
-                if (comment.data[i] != '-' && !sql_scan_is_space(comment.data[i]))
-                        words[size++] = comment.data[i];
-        for (size_t i = 0; i < sizeof markers / sizeof markers[0]; i++)
-                if (matches(rq_bytes_of(words, size), markers[i].pattern))
-                        return markers[i].marker;
-        return MARKER_NONE;
-}
-
-/* Cuts off the section that reverts the migration. A marker has a line of its own. */
-static const char *cut_down_section(builder *b, rq_bytes *text) {
-        size_t end = text->size;
-        bool has_up = false, begins_line = true;
-        for (b->offset = 0; b->offset < text->size;) {
-                const sql_lexeme lexeme = sql_scan(*text, b->offset);
-                const marker m = lexeme.kind == SQL_LEXEME_COMMENT && begins_line
-                                         ? marker_of(rq_bytes_of(text->data + b->offset, lexeme.end - b->offset))
-                                         : MARKER_NONE;
-                const bool is_down = end < text->size;
-                if (!is_down && lexeme.open != 0 && lexeme.open != '\n')
-                        return "this quote or comment is never closed";
-                if (!is_down && m == MARKER_VARIABLES)
-                        return "environment variables are not substituted. Put their values in the file";
-                if (!is_down && m == MARKER_MAYBE_DOWN && !has_up)
-                        return "this comment may begin a down section. If it does, write -- migrate:down; otherwise "
-                               "reword it";
-                if (is_down && m == MARKER_UP)
-                        return "an up section must come before the down section";
-                if (!is_down && (m == MARKER_DOWN || m == MARKER_MAYBE_DOWN))
-                        end = b->offset;
-                has_up |= m == MARKER_UP;
-                begins_line = text->data[lexeme.end - 1] == '\n' || (begins_line && lexeme.kind == SQL_LEXEME_BLANK);
-                b->offset = lexeme.end;
-        }
-        text->size = end;
-        return NULL;
-}
-
-static const char *check_encoding(builder *b, rq_bytes text) {
-        b->offset = utf8_valid_prefix(text);
-        if (b->offset < text.size)
-                return "the text is not UTF-8. Convert the file with iconv";
-        if (memchr(text.data, '\r', text.size) != NULL && memchr(text.data, '\n', text.size) == NULL)
-                return "its lines end in CR, which does not end a comment. Use LF or CRLF";
-        return NULL;
-}
-
-const char *migration_script_build(migration_script *script, const migration_record *record, rq_bytes text,
-                                   bool enforces, size_t *line) {
-        builder b = { .script = script, .offset = SIZE_MAX, .begin_offset = SIZE_MAX };
+static const char *add_text(builder *b, const migration_text *text, bool enforces) {
+        b->offset = b->begin_offset = SIZE_MAX;
         /* Also exempts the file from a guard against cascades (docs/internals/sessions.md#cascade-guard). */
-        set_foreign_keys(&b, enforces);
-        add_position_check(&b, record);
-        const char *problem = check_encoding(&b, text) ?: cut_down_section(&b, &text) ?: add_statements(&b, text);
-        *line = migration_line_at(text, b.offset);
+        set_foreign_keys(b, enforces);
+        return add_statements(b, rq_buf_bytes(&text->checks), add_check)
+                ?: add_statements(b, rq_buf_bytes(&text->up), add_statement);
+}
+
+rq_err migration_script_check(const migration_rules *rules, migration_text *text) {
+        RQ_CLEANUP(migration_script_done) migration_script script = {0};
+        builder b = { .script = &script, .rules = rules };
+        const char *problem = text->problem == NULL ? add_text(&b, text, false) : NULL;
+        rq_buf_done(&b.dropped);
+        if (b.error < 0 || problem == NULL)
+                return b.error;
+        return migration_text_refuse(text, migration_line_at(rq_buf_bytes(&text->up), b.offset), "%s", problem);
+}
+
+rq_err migration_script_begin(migration_script *script, size_t row_count) {
+        builder b = { .script = script, .offset = SIZE_MAX };
+        if (row_count == 0)
+                add_sql(&b, STEP_OWN, "CREATE TABLE IF NOT EXISTS rq_migrations(id INTEGER PRIMARY KEY, version TEXT "
+                        "NOT NULL, name TEXT NOT NULL, sha256 TEXT NOT NULL, applied_at TEXT NOT NULL)");
+        add_sql(&b, STEP_IS_NEXT, FAIL_WITH("n") "FROM (SELECT count(*) AS n FROM main.rq_migrations) WHERE n <> %zu",
+                row_count);
+        return b.error;
+}
+
+rq_err migration_script_add(migration_script *script, const migration_rules *rules, const migration_text *text,
+                            bool enforces) {
+        builder b = { .script = script, .rules = rules };
+        const char *problem = add_text(&b, text, enforces);
+        rq_assert(text->problem == NULL && problem == NULL);
         add_dangling_check(&b);
-        add_record(&b, record);
-        return b.error < 0 ? rq_err_text(b.error) : problem;
+        return b.error;
 }
 
 rq_err migration_script_record(migration_script *script, const migration_record *record) {
+        RQ_CLEANUP(rq_buf_done) rq_buf version = {0}, name = {0};
         builder b = { .script = script, .offset = SIZE_MAX };
-        add_position_check(&b, record);
-        add_record(&b, record);
+        add_sql(&b, STEP_OWN, "INSERT INTO main.rq_migrations(version, name, sha256, applied_at) VALUES(%s, %s, '%s', "
+                "strftime('%%Y-%%m-%%dT%%H:%%M:%%SZ'))", quote(&b, rq_bytes_text(record->version), &version),
+                quote(&b, rq_bytes_text(record->name), &name), record->sha256);
         return b.error;
 }
 
 void migration_script_done(migration_script *script) {
         rq_buf_done(&script->body);
         rq_buf_done(&script->steps);
+        rq_buf_done(&script->leftovers);
 }
 
 migration_step migration_script_step(const migration_script *script, size_t index) {
@@ -317,11 +292,4 @@ bool migration_assertion_failed(migration_step step, rq_bytes error, rq_bytes *r
         const uint8_t *table = mark + strlen(ASSERTION_MARK), *end = error.data + error.size;
         *ret_table = rq_bytes_of(table, (size_t) (end - table) - (end[-1] == '\''));
         return true;
-}
-
-size_t migration_line_at(rq_bytes text, size_t offset) {
-        size_t line = 1;
-        for (size_t i = 0; i < offset && i + 1 < text.size; i++)
-                line += text.data[i] == '\n';
-        return line;
 }

@@ -42,9 +42,19 @@ typedef struct access_options {
 
 typedef enum migrate_mode { MIGRATE_APPLY, MIGRATE_STATUS, MIGRATE_DRY_RUN, MIGRATE_BASELINE } migrate_mode;
 
+enum { OPTION_WORDS_MAX = 256 };
+
+/* The arguments of an option that may be repeated. NULL ends them. */
+typedef struct option_words {
+        const char *words[OPTION_WORDS_MAX + 1];
+} option_words;
+
 typedef struct migrate_options {
         migrate_mode mode;
-        const char *baseline; /* a version */
+        const char *baseline;   /* a version, a file's name or "none"; or NULL */
+        const char *convention; /* or NULL */
+        bool is_out_of_order;
+        option_words skipped, allowed, placeholders;
 } migrate_options;
 
 typedef struct control {

@@ -59,7 +59,7 @@ class Operator:
     def directory(self, files):
         root = Path(tempfile.mkdtemp(dir=self.admin.node.work_dir))
         for name, text in files.items():
-            (root / name).parent.mkdir(exist_ok=True)
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_bytes(text if isinstance(text, bytes) else text.encode())
         return str(root)
 
