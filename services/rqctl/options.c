@@ -29,7 +29,7 @@ const task_option option_table[] = {
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
         { { "database create", "database fork" }, "--concurrent", "run its transactions concurrently" },
-        { { "database create" }, "--no-foreign-keys", "do not enforce foreign keys" },
+        { { "database create", "migrate" }, "--no-foreign-keys", "do not enforce foreign keys" },
         { { "database create" }, "--owner USER", "also create a user confined to it, and print a token" },
         { { "database create", "token create" }, "--expires TIME", "the token's expiry: 30d, 12h, a date, or never" },
         { { "token create" }, "--comment TEXT", "what the token is for" },

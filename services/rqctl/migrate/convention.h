@@ -46,6 +46,7 @@ typedef struct convention_history {
         const char *columns; /* a pattern for the table's column names, each enclosed in commas */
         name_part key;
         const char *query;
+        bool identifies_files; /* by more than a number */
 } convention_history;
 
 /* Patterns are those of convention_matches(). */
@@ -70,7 +71,7 @@ typedef struct convention {
         bool has_directives;    /* Atlas's: txtar and delimiter */
         const char *end_comment, *end_text; /* a comment or a text that ends a statement, or NULL */
         placeholder_form placeholders;
-        bool keeps_keys_off;    /* PRAGMA foreign_keys=OFF lasts until the file ends */
+        bool keeps_keys_off;    /* PRAGMA foreign_keys=OFF lasts until the file ends, in any file with end_text */
 
         convention_history history;
 } convention;

@@ -162,6 +162,7 @@ void control_migrate(control *c, int count, char **words) {
         if (!migration_files_read(&c->s, words[1], &c->migrate, &m.run.list) || !find_baseline(c, &m.run) ||
             !selection_read(&c->s, c->fleet.patterns, c->fleet.patience_us, &m.chosen))
                 return;
+        m.run.ignores_keys = settings_have(&c->databases.settings, DB_SETTING_FOREIGN_KEYS);
         m.run.is_single = m.chosen.count == 1;
         m.run.is_needed = calloc(m.run.list.count, sizeof *m.run.is_needed);
         m.run.outcomes = calloc(m.chosen.count, sizeof *m.run.outcomes);

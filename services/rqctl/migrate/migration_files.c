@@ -238,6 +238,10 @@ static void read_file(loader *l, migration_file *file) {
         file->is_checkpoint |= mark != NULL && (mark == text || mark[-1] == '\n');
         if (migration_file_repeats(file))
                 set_flyway_stamp(file, text);
+        /* Another tool, such as Wrangler, often applies the files that Drizzle has written. */
+        for (const convention *author = conventions; author < CONVENTION_PLAIN; author++)
+                file->rules.keeps_keys_off |= author->keeps_keys_off &&
+                                              (author == c || strstr(text, author->end_text) != NULL);
         check_direction(l, file, text);
         l->error = l->error ?: set_checksum(file, rq_buf_bytes(&content))
                            ?: migration_text_read(&file->text, &file->rules, rq_buf_bytes(&content))
@@ -307,9 +311,12 @@ static void read_files(loader *l) {
 bool migration_files_read(session *s, const char *directory, const migrate_options *options, migration_files *list) {
         loader l = { .s = s, .options = options, .list = list };
         size_t included_count = 0;
-        if (listing_read(s, directory, &l.listing))
-                list->convention = listing_convention(s, &l.listing, options->convention);
-        for (size_t i = 0; i < l.listing.count && list->convention != NULL; i++)
+        if (!listing_read(s, directory, &l.listing) ||
+            (list->convention = listing_convention(s, &l.listing, options->convention)) == NULL) {
+                listing_done(&l.listing);
+                return false;
+        }
+        for (size_t i = 0; i < l.listing.count; i++)
                 classify(&l, l.listing.paths[i]);
         if (!s->failed && list->convention->journal != NULL && listing_has(&l.listing, "", list->convention->journal))
                 read_journal(&l, list->convention->journal);

@@ -50,8 +50,7 @@ void migration_job_warn(const migration_job *m, const char *format, ...) {
         va_start(args, format);
         (void) vsnprintf(text, sizeof text, format, args);
         va_end(args);
-        if (!m->has_spoken)
-                fleet_warn(m->job, "database %s: %s", name[0] != '\0' ? name : "default", text);
+        fleet_warn(m->job, "database %s: %s", name[0] != '\0' ? name : "default", text);
 }
 
 static void explain(migration_job *m, migration_step step, const json_value *result) {
@@ -73,8 +72,8 @@ static void explain(migration_job *m, migration_step step, const json_value *res
         rq_assert(o->file != NULL || step.kind == STEP_IS_NEXT);
         if (step.kind == STEP_NO_CHILDREN)
                 (void) fleet_fail(job, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY, "DROP TABLE would delete or change rows of "
-                                  "%.*s. To keep them, put PRAGMA foreign_keys=OFF before it; otherwise DELETE the "
-                                  "rows first", TEXT_OF(table));
+                                  "%.*s. To keep them, put PRAGMA foreign_keys=OFF before it, or pass "
+                                  "--no-foreign-keys; otherwise DELETE the rows first", TEXT_OF(table));
         else if (step.kind == STEP_NO_DANGLING)
                 (void) fleet_fail(job, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY, "a foreign key of %.*s would name a dropped "
                                   "table. To rebuild a table, drop the old one, and then rename the new one. If a "
@@ -147,13 +146,11 @@ static void warn_of_leftovers(migration_job *m, const migration_script *script) 
                 return;
         if (!migration_job_query(m, (const char *) script->leftovers.data, &r, &row))
                 m->job->error = (fleet_error) {0};
-        m->has_spoken = false;
         for (; row != NULL; row = row->next)
                 migration_job_warn(m, "%s: the %.*s %.*s still names the dropped table %.*s, so it fails until a later "
                                    "file replaces it", m->outcome->file->record.name,
                                    TEXT_OF(document_text(row, "type")), TEXT_OF(document_text(row, "name")),
                                    TEXT_OF(document_text(row, "dropped")));
-        m->has_spoken = true;
 }
 
 static bool apply_file(migration_job *m, const migration_file *file) {

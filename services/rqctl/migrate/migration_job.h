@@ -26,6 +26,7 @@ typedef struct migration_run {
         const migrate_options *options;
         const char *directory;
         bool is_forced, is_single;   /* --force; one database is selected */
+        bool ignores_keys;           /* --no-foreign-keys */
         migration_files list;
         size_t baseline_count;       /* of MIGRATE_BASELINE: the files up to that version */
         /* A job changes only these: */
@@ -43,7 +44,7 @@ typedef struct migration_job {
         const migration_run *run;
         migration_outcome *outcome;
         migration_plan plan;
-        bool has_spoken;              /* an earlier attempt has printed the database's warnings */
+        bool has_spoken;              /* an earlier survey has printed its warnings */
         /* Of the database: */
         bool enforces;                /* foreign keys */
         bool has_own_table;           /* rq_migrations */

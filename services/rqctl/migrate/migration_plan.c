@@ -106,11 +106,11 @@ static bool adopt_by_value(migration_plan *p, const json_value *row, const char 
 }
 
 static bool adopt_by_key(migration_plan *p, name_part part, const json_value *row, adoption *a) {
-        char text[MIGRATION_NAME_BYTES], key[MIGRATION_VERSION_BYTES], own[MIGRATION_VERSION_BYTES];
+        char name[MIGRATION_NAME_BYTES], key[MIGRATION_VERSION_BYTES], own[MIGRATION_VERSION_BYTES];
         const bool is_through = has(row, "through", "1"), has_failed = has(row, "failed", "1");
         bool is_found = false;
-        (void) snprintf(text, sizeof text, "%.*s", TEXT_OF(document_text(row, "key")));
-        if (!convention_name_part(text, part, key))
+        (void) snprintf(name, sizeof name, "%.*s", TEXT_OF(document_text(row, "key")));
+        if (!convention_name_part(name, part, key))
                 return false;
         for (size_t i = 0; i < p->list->count; i++) {
                 const migration_record *record = &p->list->files[i].record;

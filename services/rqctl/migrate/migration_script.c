@@ -142,7 +142,7 @@ static const char *add_pragma(builder *b, rq_bytes sql) {
                 const bool is_keys = sql_word_is(pragma.name, "foreign_keys"), on = value == SQL_BOOLEAN_ON;
                 if (is_keys && b->holds_keys_off)
                         return NULL;
-                b->holds_keys_off |= is_keys && !on && b->rules->convention->keeps_keys_off;
+                b->holds_keys_off |= is_keys && !on && b->rules->keeps_keys_off;
                 *(is_keys ? &b->enforces : &b->defers) = on;
                 /* Nodes before version 0.7 read some numbers differently. */
                 add_sql(b, STEP_OF_FILE, "PRAGMA %sforeign_keys = %s", is_keys ? "" : "defer_", on ? "ON" : "OFF");

@@ -15,6 +15,9 @@ typedef struct survey {
         const convention_history *source; /* of adopted files, or NULL */
 } survey;
 
+/* A later attempt repeats nothing. */
+#define warn_once(m, ...) ((m)->has_spoken ? (void) 0 : migration_job_warn(m, __VA_ARGS__))
+
 /* The command that records the files up to this one. file may be NULL. */
 static const char *baseline_command(const migration_job *m, const migration_file *file,
                                     char text[static COMMAND_BYTES]) {
@@ -73,7 +76,7 @@ static bool read_foreign_keys(migration_job *m) {
         const json_value *rows;
         if (!migration_job_query(m, "PRAGMA foreign_keys", &r, &rows))
                 return false;
-        m->enforces = document_number(json_member(rows, "foreign_keys")) != 0;
+        m->enforces = document_number(json_member(rows, "foreign_keys")) != 0 && !m->run->ignores_keys;
         return true;
 }
 
@@ -105,6 +108,7 @@ static bool read_own(migration_job *m) {
         m->outcome->is_known = migration_plan_read_own(&m->plan, rows);
         if (m->outcome->is_known)
                 return true;
+        rq_assert(rows != NULL);
         while (rows->next != NULL)
                 rows = rows->next;
         const rq_bytes version = document_text(rows, "version");
@@ -137,8 +141,7 @@ static bool check_adoption(const survey *v, const convention_history *history, c
 /* Once rq_migrations exists, another table counts only if it clearly describes this directory: mere numbers can be
  * those of an unrelated one. */
 static bool is_related(const migration_job *m, const convention_history *history) {
-        return history == &m->run->list.convention->history || history->key == PART_NAME ||
-               strcmp(history->table, "__drizzle_migrations") == 0;
+        return history == &m->run->list.convention->history || history->identifies_files;
 }
 
 static bool adopt_history(survey *v, const convention_history *history) {
@@ -183,13 +186,13 @@ static bool check_order(const survey *v, size_t index) {
                                       !migration_file_repeats(&m->run->list.files[i]) &&
                                       strverscmp(file->record.version, m->run->list.files[i].record.version) < 0;
         if (is_wanted || (file->is_plain && !is_numbered_before) || m->run->list.convention->applies_late) {
-                migration_job_warn(m, "%s runs out of order: the later %s is already applied", file->record.name,
-                                   later->record.name);
+                warn_once(m, "%s runs out of order: the later %s is already applied", file->record.name,
+                          later->record.name);
         } else if (!file->is_plain) {
                 m->plan.states[index] = FILE_PASSED_OVER;
-                migration_job_warn(m, "%s is not applied, although the later %s is. Pass --out-of-order to run it, or "
-                                   "--skip %s to only record it", file->record.name, later->record.name,
-                                   file->record.name);
+                warn_once(m, "%s is not applied, although the later %s is. Pass --out-of-order to run it, or "
+                          "--skip %s to only record it", file->record.name, later->record.name,
+                          file->record.name);
         } else {
                 m->plan.culprit = file;
                 return fleet_fail(m->job, ERROR_CONFLICT, "the file is numbered before %s, which is already applied. "
@@ -210,9 +213,9 @@ static void plan_baseline(const survey *v) {
                               : run->is_forced || v->history_count > 0 || (v->is_older && run->is_single))
                 migration_plan_baseline(&m->plan, run->baseline_count);
         else if (m->row_count > 0 && missing_count > 0)
-                migration_job_warn(m, "nothing is recorded, because rqctl has already migrated it. If it has the "
-                                   "later files too, run: %s --force",
-                                   baseline_command(m, &run->list.files[run->baseline_count - 1], command));
+                warn_once(m, "nothing is recorded, because rqctl has already migrated it. If it has the "
+                          "later files too, run: %s --force",
+                          baseline_command(m, &run->list.files[run->baseline_count - 1], command));
 }
 
 static bool plan_files(survey *v) {
@@ -227,13 +230,13 @@ static bool plan_files(survey *v) {
                         return false;
         const size_t count = migration_plan_count(&m->plan, FILE_ADOPTED);
         if (v->source != NULL)
-                migration_job_warn(m, "%s lists %zu file%s as applied, so %s not run again. rq does not update that "
-                                   "table: stop using the other tool here", v->source->table, count,
-                                   count == 1 ? "" : "s", count == 1 ? "it does" : "they do");
-        else if (m->has_schema && !m->has_own_table && m->run->options->mode != MIGRATE_STATUS)
-                migration_job_warn(m, "it has tables but no migration history, so every file runs, from the first. If "
-                                   "it has some of them already, run this instead: %s",
-                                   baseline_command(m, NULL, command));
+                warn_once(m, "%s lists %zu file%s as applied, so %s not run again. rq does not update that "
+                          "table: stop using the other tool here", v->source->table, count,
+                          count == 1 ? "" : "s", count == 1 ? "it does" : "they do");
+        else if (m->has_schema && m->row_count == 0 && m->run->options->mode != MIGRATE_STATUS)
+                warn_once(m, "it has tables but no migration history, so every file runs, from the first. If "
+                          "it has some of them already, run this instead: %s",
+                          baseline_command(m, NULL, command));
         return true;
 }
 

@@ -9,6 +9,7 @@ typedef struct migration_rules {
         const convention *convention;
         const char *name;                /* of the file, for messages */
         const char *const *placeholders; /* each NAME=VALUE; NULL ends them */
+        bool keeps_keys_off;             /* as in the convention */
         bool is_allowed;                 /* --allow names the file */
 } migration_rules;
 

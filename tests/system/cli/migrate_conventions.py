@@ -110,7 +110,11 @@ def drizzle_keeps_foreign_keys_off(c):
     c.check(o.values(p.name, "SELECT p FROM child") == [1, 2], "the second rebuild keeps the children")
     p.add({"2_c.sql": "DELETE FROM parent WHERE id = 2"}).run()
     c.check(o.values(p.name, "SELECT p FROM child") == [1], "the next file enforces foreign keys")
-    Project(o, files).run("--convention", "plain", status=1, says="DROP TABLE would delete")
+    Project(o, files).run("--convention", "wrangler")
+    p = Project(o, {**files, "1_b.sql": REBUILD})
+    p.run(status=1, says="DROP TABLE would delete")
+    p.run("--no-foreign-keys")
+    c.check(o.values(p.name, "SELECT p FROM child") == [1, 2], "--no-foreign-keys keeps the children")
 
 
 def placeholders_checks_and_repeats(c):
@@ -262,6 +266,8 @@ def doubtful_histories(c):
     for words in (["--dry-run"], []):
         said = p.run(*words)
         c.check(0 <= said.find("has tables but no migration history") < said.find("3 migrations"), said)
+    o.admin.within(p.name).sql("DELETE FROM rq_migrations")
+    p.run("--dry-run", says="has tables but no migration history")
 
     p = Project(o, files_that_log("1_a.sql"), LOG, *table("d1_migrations", "name", "'1_a.sql'"))
     p.run()
