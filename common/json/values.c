@@ -150,6 +150,11 @@ static rq_err note_unknown(const values *v, const char *key) {
                 }
         }
         const rq_err r = rq_buf_printf(v->unknown, "%s%s%.64s", v->unknown->size > 0 ? ", " : "", v->prefix, key);
+        for (const char *const *outer = v->outer_keys; r >= 0 && outer != NULL && *outer != NULL; outer++)
+                if (strcasecmp(key, *outer) == 0)
+                        return rq_buf_printf(v->misspelled, "%s\"%s\" (it belongs outside \"%.*s\")",
+                                             v->misspelled->size > 0 ? ", " : "", key, (int) strlen(v->prefix) - 1,
+                                             v->prefix);
         if (r < 0 || meant == NULL)
                 return r;
         return rq_buf_printf(v->misspelled, "%s\"%s\" (did you mean \"%s\"?)", v->misspelled->size > 0 ? ", " : "", key,

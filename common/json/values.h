@@ -17,6 +17,7 @@ typedef struct values {
         const char *unset;         /* variables that aren't set, or "" */
         const char *asked[VALUES_KEYS_MAX]; /* keys that were asked for */
         size_t asked_count;
+        const char *const *outer_keys; /* that belong in the enclosing object, ended by NULL; or NULL */
         rq_buf *unknown;           /* keys that nobody asked for, of this object and those in it */
         rq_buf *misspelled;        /* those of them that resemble a known key, each with that key */
         rq_buf *problem;

@@ -113,6 +113,9 @@ static rq_err read_key_file(values *v, char **ret_file) {
                               v->unset[0] != '\0' ? "; these variables of the file aren't set: " : "", v->unset);
 }
 
+static const char *const backup_keys[] = { "interval",   "no_compress",          "vacuum", "timestamp",
+                                           "continuous", "continuous_log_limit", "verify", "retention", NULL };
+
 static rq_err read_target(values *v, backup_target *t) {
         static const struct { const char *name; rq_err (*read)(values *v, backup_target *t);
         } types[] = { { "s3", read_s3 }, { "gcs", read_gcs }, { "file", read_file } };
@@ -137,6 +140,7 @@ static rq_err read_target(values *v, backup_target *t) {
                 if (strcmp(type, types[i].name) != 0)
                         continue;
                 values inner = values_inside(v, sub, "sub.");
+                inner.outer_keys = backup_keys;
                 t->place.notes = store_notes_new();
                 if (t->place.notes == NULL)
                         return RQ_ENOMEM;
@@ -214,9 +218,7 @@ static rq_err read_backup(settings *s, values *v, backup_config *config) {
 }
 
 static rq_err read_restore(settings *s, values *v, restore_config *config) {
-        static const char *const of_backup[] = { "interval",  "no_compress", "vacuum", "timestamp",
-                                                 "continuous", "continuous_log_limit", "verify", "retention", NULL };
-        skip_all(v, of_backup);
+        skip_all(v, backup_keys);
         rq_err r = read_target(v, &config->target);
         if (r >= 0)
                 r = value_duration(v, "timeout", &config->timeout_us);

@@ -506,6 +506,9 @@ def check_unknown_keys(t, d, parent):
         file = written("one.json", {"type": "file", "interval": "1h", key: True, "sub": place})
         done = subprocess.run([d.rqd, "--check-config", "-auto-backup", file, os.path.join(parent, "other")], capture_output=True, text=True, check=False)
         t.check(done.returncode == (78 if is_misspelled else 0), "the key %s: %s" % (key, done))
+    file = written("one.json", {"type": "file", "interval": "1h", "sub": {**place, "continuous": True}})
+    done = subprocess.run([d.rqd, "--check-config", "-auto-backup", file, os.path.join(parent, "other")], capture_output=True, text=True, check=False)
+    t.check(done.returncode == 78 and 'it belongs outside "sub"' in done.stderr, "a misplaced key: %s" % done)
     users = written("users.json", [{"username": "a", "password": "b", "prems": []}])
     d.expect(d.run("--quick", "-auth", users, *some_ports(), os.path.join(parent, "data")), "start", "CRITICAL", "prems")
 
