@@ -6,7 +6,9 @@
 
 #define DIGITS "0123456789"
 #define BREAKPOINT "--> statement-breakpoint"
-#define ROW(key, failed) "SELECT " key " AS key, NULL AS stamp, NULL AS sha256, " failed " AS failed, "
+#define CHECKED_ROW(key, sum, failed) \
+        "SELECT " key " AS key, NULL AS stamp, " sum " AS checksum, " failed " AS failed, "
+#define ROW(key, failed) CHECKED_ROW(key, "NULL", failed)
 #define ONE_FILE "0 AS through, 0 AS optional "
 
 /* docs/internals/migration-conventions.md names the source of each tool's rules. */
@@ -21,13 +23,13 @@ const convention conventions[] = {
           .end_text = BREAKPOINT, .keeps_keys_off = true,
           .history = { "__drizzle_migrations", "*,hash,created_at,*", PART_NUMBER,
                        "SELECT strftime('%Y%m%d%H%M%S', created_at / 1000, 'unixepoch') AS key, CAST(created_at AS "
-                       "INTEGER) AS stamp, hash AS sha256, 0 AS failed, " ONE_FILE "FROM __drizzle_migrations",
+                       "INTEGER) AS stamp, hash AS checksum, 0 AS failed, " ONE_FILE "FROM __drizzle_migrations",
                        .identifies_files = true } },
         { "prisma",
           { { EVIDENCE_MARKER, "migration_lock.toml", NULL }, { EVIDENCE_LAYOUT, NULL, "" } },
           .files = "*/migration.sql", .order = PART_LABEL, .allows_duplicates = true, .applies_late = true,
           .history = { "_prisma_migrations", "*,migration_name,*", PART_NAME,
-                       ROW("migration_name", "finished_at IS NULL") ONE_FILE
+                       CHECKED_ROW("migration_name", "checksum", "finished_at IS NULL") ONE_FILE
                        "FROM _prisma_migrations WHERE rolled_back_at IS NULL", .identifies_files = true } },
         { "diesel",
           { { EVIDENCE_LAYOUT, NULL, "" } },
@@ -40,20 +42,20 @@ const convention conventions[] = {
           .programs = "V[0-9]*([0-9._])__*.@(java|kt|scala|groovy|sh|bash|py|ps1|bat|cmd)",
           .repeatable = "R__*", .checkpoint_name = "B*", .order = PART_VERSION, .placeholders = PLACEHOLDERS_BRACES,
           .history = { "flyway_schema_history", "*,installed_rank,*", PART_VERSION,
-                       "SELECT version AS key, iif(version IS NULL, checksum, NULL) AS stamp, NULL AS sha256, NOT "
-                       "success AS failed, type LIKE '%BASELINE' AS through, type <> 'SQL' OR version IS NULL AS "
-                       "optional FROM flyway_schema_history WHERE type NOT IN ('SCHEMA', 'DELETE') AND type NOT LIKE "
+                       CHECKED_ROW("version", "checksum", "NOT success")
+                       "type LIKE '%BASELINE' AS through, type <> 'SQL' OR version IS NULL AS optional "
+                       "FROM flyway_schema_history WHERE type NOT IN ('SCHEMA', 'DELETE') AND type NOT LIKE "
                        "'UNDO%' AND installed_rank IN (SELECT max(installed_rank) FROM flyway_schema_history GROUP BY "
                        "coalesce(version, description))" } },
         { "goose",
-          { { EVIDENCE_ALL, NULL, "+goose up" } },
+          { { EVIDENCE_MOST, NULL, "+goose up" } },
           .files = "+([0-9])_*.sql", .order = PART_VERSION, .up = "+gooseup", .down = "+goosedown*",
           .end_comment = "+goosestatementend", .placeholders = PLACEHOLDERS_ENVIRONMENT,
           .history = { "goose_db_version", "*,version_id,is_applied,*", PART_NUMBER,
                        ROW("version_id", "0") ONE_FILE "FROM goose_db_version WHERE is_applied AND version_id > 0 AND "
                        "id IN (SELECT max(id) FROM goose_db_version GROUP BY version_id)" } },
         { "dbmate",
-          { { EVIDENCE_ALL, NULL, "migrate:up" } },
+          { { EVIDENCE_MOST, NULL, "migrate:up" } },
           .files = "[0-9]*.sql", .order = PART_NAME, .applies_late = true,
           .up = "migrate:up*", .down = "migrate:down*", .has_many_sections = true,
           .history = { "schema_migrations", ",version,!(*dirty*)", PART_NUMBER,
@@ -78,10 +80,11 @@ const convention conventions[] = {
             { EVIDENCE_ANY, NULL, "-- no-transaction" } },
           .files = "+([0-9])_*.sql", .order = PART_VERSION, .applies_late = true,
           .history = { "_sqlx_migrations", "*,success,*", PART_NUMBER,
-                       ROW("version", "NOT success") ONE_FILE "FROM _sqlx_migrations" } },
+                       CHECKED_ROW("version", "lower(hex(checksum))", "NOT success") ONE_FILE
+                       "FROM _sqlx_migrations" } },
         { "golang-migrate",
           { { EVIDENCE_LAYOUT, NULL, "" } },
-          .files = "+([0-9])_*.up.sql", .order = PART_VERSION,
+          .files = "+([0-9])_*.up.*sql", .order = PART_VERSION,
           .history = { "schema_migrations", ",version,dirty,*", PART_NUMBER,
                        ROW("version", "dirty") "1 AS through, 0 AS optional FROM schema_migrations WHERE version >= 0"
           } },

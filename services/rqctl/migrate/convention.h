@@ -18,7 +18,7 @@ typedef enum name_part {
 typedef enum evidence_kind {
         EVIDENCE_MARKER,   /* only the tool writes this file. It decides even if some names don't follow the tool */
         EVIDENCE_ANY,      /* a migration has the text */
-        EVIDENCE_ALL,      /* every migration has the text */
+        EVIDENCE_MOST,     /* more than half of the migrations have the text */
         EVIDENCE_NEIGHBOR, /* the parent directory has this file, with the text */
         EVIDENCE_LAYOUT,   /* the names are enough */
 } evidence_kind;
@@ -36,8 +36,8 @@ typedef enum placeholder_form {
 
 /* A tool's own record of the applied files. The query has a row for each, with these columns:
  *   key       the part of the file's name, or NULL
- *   stamp     the journal's timestamp or Flyway's checksum, or NULL
- *   sha256    or NULL
+ *   stamp     the journal's timestamp, or NULL
+ *   checksum  SHA-256, SHA-384 or Flyway's; or NULL
  *   failed    the file was begun, but not completed
  *   through   all earlier files count as applied too
  *   optional  the directory need not have the file */

@@ -2,6 +2,7 @@
 
 #include <fts.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/cleanup.h"
 #include "client/io/text_file.h"
@@ -26,6 +27,18 @@ static bool add_path(listing *l, const char *path, bool is_directory) {
         return true;
 }
 
+/* A down file by itself shows that its up file was forgotten. */
+static void check_down_file(const session *s, const char *path, const char *name) {
+        char up[PATH_MAX], bare[PATH_MAX];
+        if (!convention_matches(name, "[0-9]*.down.sql"))
+                return;
+        const int stem_size = (int) (strlen(path) - strlen(".down.sql"));
+        (void) snprintf(up, sizeof up, "%.*s.up.sql", stem_size, path);
+        (void) snprintf(bare, sizeof bare, "%.*s.sql", stem_size, path);
+        if (access(up, F_OK) < 0 && access(bare, F_OK) < 0)
+                session_warning(s, "%s is ignored, and there is no %s next to it", name, basename(up));
+}
+
 /* Returns 0 or an errno. */
 static int walk(const session *s, FTS *tree, size_t root_size, listing *l) {
         for (FTSENT *entry; (errno = 0, entry = fts_read(tree)) != NULL;) {
@@ -34,6 +47,7 @@ static int walk(const session *s, FTS *tree, size_t root_size, listing *l) {
                         if (kind != FTS_D && kind != FTS_DP)
                                 return entry->fts_errno ?: ENOTDIR;
                 } else if (convention_matches(entry->fts_name, NEVER_RUN)) {
+                        check_down_file(s, entry->fts_path, entry->fts_name);
                         (void) fts_set(tree, entry, FTS_SKIP);
                 } else if (kind == FTS_DNR) {
                         session_warning(s, "%s is ignored: %s", entry->fts_path, strerror(entry->fts_errno));
@@ -113,16 +127,17 @@ static const char *find_evidence(const listing *l, const convention *c, const co
                 (void) snprintf(neighbor, sizeof neighbor, "../%s", e->path);
                 return contains(l, neighbor, e->text) ? e->path : NULL;
         }
-        for (size_t i = 0; i < l->count && (found == NULL || e->kind == EVIDENCE_ALL); i++) {
+        ptrdiff_t balance = 0;
+        for (size_t i = 0; i < l->count && (found == NULL || e->kind == EVIDENCE_MOST); i++) {
                 const char *path = l->paths[i];
                 if (e->kind == EVIDENCE_MARKER ? !convention_matches(path, e->path) : !listing_is_migration(l, c, path))
                         continue;
-                if (e->kind == EVIDENCE_MARKER || e->kind == EVIDENCE_LAYOUT || contains(l, path, e->text))
-                        found = found ?: path;
-                else if (e->kind == EVIDENCE_ALL)
-                        return NULL;
+                const bool shows =
+                        e->kind == EVIDENCE_MARKER || e->kind == EVIDENCE_LAYOUT || contains(l, path, e->text);
+                found = found ?: shows ? path : NULL;
+                balance += shows ? 1 : -1;
         }
-        return found;
+        return e->kind != EVIDENCE_MOST || balance > 0 ? found : NULL;
 }
 
 static bool has_migrations(const listing *l, const convention *c) {
@@ -164,6 +179,13 @@ static const convention *announce(const session *s, const convention *c, const c
         return c;
 }
 
+static bool has_most_names(const listing *l, const convention *c) {
+        ptrdiff_t balance = 0;
+        for (size_t i = 0; i < l->count; i++)
+                balance += listing_is_migration(l, c, l->paths[i]) ? 1 : -listing_is_plain(l, l->paths[i]);
+        return balance > 0;
+}
+
 static const convention *recognize(const session *s, const listing *l) {
         for (const convention *c = conventions; c < CONVENTION_PLAIN; c++) {
                 if (!has_migrations(l, c))
@@ -176,6 +198,12 @@ static const convention *recognize(const session *s, const listing *l) {
                         if (path != NULL && listing_is_migration(l, c, objection)) {
                                 session_warning(s, "the files run in numeric order, but %s would run %s later. For "
                                                 "its order, pass --convention %s", c->name, objection, c->name);
+                                return CONVENTION_PLAIN;
+                        }
+                        if (path != NULL && has_most_names(l, c)) {
+                                session_warning(s, "the directory looks like one of %s, which would not run %s, so it "
+                                                "is read as plain files. Rename that file, or pass --convention %s or "
+                                                "plain", c->name, objection, c->name);
                                 return CONVENTION_PLAIN;
                         }
                 }

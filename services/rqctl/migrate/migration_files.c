@@ -169,7 +169,7 @@ static void check_exclusion(loader *l, migration_file *file) {
                 session_warning(l->s, "%s is ignored: its name does not begin with a number", name);
         else if (lacks_number && l->options->convention == NULL)
                 session_warning(l->s, "%s is ignored: its name does not begin with a number. To run it, pass "
-                                "--convention %s", name, c->name);
+                                "--convention %s explicitly", name, c->name);
         else
                 return;
         file->is_excluded = true;
@@ -188,33 +188,34 @@ static int compare_files(const void *left, const void *right, void *arg) {
 /* Git changes line endings on checkout, so CRLF counts as LF. */
 static rq_err set_checksum(migration_file *file, rq_bytes text) {
         RQ_CLEANUP(rq_buf_done) rq_buf plain = {0};
-        uint8_t digest[SHA256_DIGEST_LENGTH];
+        uint8_t digest[SHA256_DIGEST_LENGTH], long_digest[SHA384_DIGEST_LENGTH];
         if (rq_buf_reserve(&plain, text.size + 1) < 0)
                 return RQ_ENOMEM;
         for (const uint8_t *at = text.data; *at != '\0'; at++)
                 if (at[0] != '\r' || at[1] != '\n')
                         plain.data[plain.size++] = *at;
-        if (SHA256(plain.data, plain.size, digest) == NULL)
+        if (SHA256(plain.data, plain.size, digest) == NULL || SHA384(plain.data, plain.size, long_digest) == NULL)
                 return RQ_ENOMEM;
         rq_hex_write(digest, sizeof digest, file->record.sha256);
+        rq_hex_write(long_digest, sizeof long_digest, file->sha384);
         return RQ_OK;
 }
 
 /* Flyway's checksum is the CRC-32 of the lines without their endings, as a signed number. */
-static void set_flyway_stamp(migration_file *file, const char *text) {
+static void set_crc(migration_file *file, const char *text) {
         uLong sum = 0;
         for (size_t size; *(text += strspn(text, "\r\n")) != '\0'; text += size) {
                 size = strcspn(text, "\r\n");
                 sum = crc32(sum, (const Bytef *) text, (uInt) size);
         }
-        (void) snprintf(file->stamp, sizeof file->stamp, "%" PRId32, (int32_t) (uint32_t) sum);
+        (void) snprintf(file->crc, sizeof file->crc, "%" PRId32, (int32_t) (uint32_t) sum);
 }
 
 /* 002_orders_down.sql may revert a migration, while 002_scale_down.sql is one. */
 static void check_direction(loader *l, migration_file *file, const char *text) {
         const char *name = file->record.name;
-        if (!convention_matches(basename(name), "*[-_]@(down|rollback|undo).sql") || file->rules.is_allowed ||
-            file->journal_position > 0)
+        if (!convention_matches(basename(name), "@(*[-_]@(down|rollback|undo)|*.down.*).sql") ||
+            file->rules.is_allowed || file->journal_position > 0)
                 return;
         bool reverts = strcasestr(text, "drop") != NULL || strcasestr(text, "delete") != NULL;
         for (const migration_file *other = l->list->files; other < l->list->files + l->list->count; other++)
@@ -236,8 +237,7 @@ static void read_file(loader *l, migration_file *file) {
         const char *text = (const char *) content.data;
         const char *mark = c->checkpoint_text != NULL ? strstr(text, c->checkpoint_text) : NULL;
         file->is_checkpoint |= mark != NULL && (mark == text || mark[-1] == '\n');
-        if (migration_file_repeats(file))
-                set_flyway_stamp(file, text);
+        set_crc(file, text);
         /* Another tool, such as Wrangler, often applies the files that Drizzle has written. */
         for (const convention *author = conventions; author < CONVENTION_PLAIN; author++)
                 file->rules.keeps_keys_off |= author->keeps_keys_off &&
@@ -257,11 +257,11 @@ static void check_duplicates(loader *l, migration_file *file) {
         if (list->convention->allows_duplicates || !is_in_sequence(file) || file->rules.is_allowed)
                 return;
         for (const migration_file *other = list->files; other < list->files + list->count; other++)
-                if (other != file && is_in_sequence(other) && strcmp(other->record.version, file->record.version) == 0)
-                        refuse(l, file, "this file and %s have the same number. Renumber one that is not applied yet. "
-                               "To run them in the order of their names, pass --allow %s%s", other->record.name,
-                               file->record.name, list->convention == CONVENTION_PLAIN ? " or --convention wrangler"
-                                                                                       : "");
+                if (other != file && is_in_sequence(other) && !other->rules.is_allowed &&
+                    strcmp(other->record.version, file->record.version) == 0)
+                        refuse(l, file, "this file and %s have the same number. Renumber one that is not applied yet, "
+                               "or pass --allow %s to run both in the order of their names. If the directory is "
+                               "Wrangler's, pass --convention wrangler", other->record.name, file->record.name);
 }
 
 static bool is_named(const loader *l, const char *name, const char *pattern) {
@@ -316,6 +316,9 @@ bool migration_files_read(session *s, const char *directory, const migrate_optio
                 listing_done(&l.listing);
                 return false;
         }
+        if (options->placeholders.words[0] != NULL && list->convention->placeholders == PLACEHOLDERS_NONE)
+                session_error(s, "the %s convention has no placeholders. Pass --convention flyway or goose",
+                              list->convention->name);
         for (size_t i = 0; i < l.listing.count; i++)
                 classify(&l, l.listing.paths[i]);
         if (!s->failed && list->convention->journal != NULL && listing_has(&l.listing, "", list->convention->journal))
@@ -327,7 +330,8 @@ bool migration_files_read(session *s, const char *directory, const migrate_optio
         if (l.error < 0)
                 session_error(s, "%s", rq_err_text(l.error));
         else if (!s->failed && included_count == 0)
-                session_error(s, "%s has no numbered .sql files, such as 001_orders.sql", directory);
+                session_error(s, "%s has no numbered .sql files that the %s convention runs", directory,
+                              list->convention->name);
         listing_done(&l.listing);
         return !s->failed;
 }

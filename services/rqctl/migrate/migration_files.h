@@ -13,7 +13,8 @@ typedef struct migration_file {
         migration_text text;  /* its problem matters only to a database that lacks the file */
         char order[MIGRATION_VERSION_BYTES]; /* the part of its name that the convention sorts by, or "" */
         size_t journal_position;             /* from 1, or 0 */
-        char stamp[24];       /* as in convention_history, or "" */
+        char stamp[24];       /* the journal's timestamp, or "" */
+        char sha384[97], crc[12]; /* the checksums of sqlx and Flyway, or "" */
         bool is_sql, is_checkpoint;
         bool is_plain;        /* version 0.6 ran it, or refused the directory */
         bool is_excluded;     /* it never runs, but a database may have it */

@@ -79,72 +79,93 @@ bool migration_plan_read_own(migration_plan *p, const json_value *rows) {
         return true;
 }
 
-static void adopt(migration_plan *p, size_t index, adoption *a) {
-        const migration_file *file = &p->list->files[index];
-        if (p->states[index] == FILE_PENDING) {
+/* A row of another tool names the file for which the sum of these is highest. */
+enum { SAME_CHECKSUM = 1, SAME_KEY = 2, SAME_STAMP = 4 };
+
+typedef struct foreign_row {
+        const json_value *json;
+        name_part part;
+        char key[MIGRATION_VERSION_BYTES]; /* or "" */
+} foreign_row;
+
+static bool has_value(const json_value *row, const char *column, const char *text) {
+        return text[0] != '\0' && has(row, column, text);
+}
+
+/* Like strcmp(). A file without such a key is greater. */
+static int compare_key(const migration_file *file, const foreign_row *row) {
+        char key[MIGRATION_VERSION_BYTES];
+        const char *name = row->part == PART_VERSION ? file->record.version : file->record.name;
+        return row->key[0] != '\0' && convention_name_part(name, row->part, key)
+                       ? convention_compare(row->part, key, row->key) : 1;
+}
+
+static int likeness(const migration_file *file, const foreign_row *row) {
+        const bool is_same = has_value(row->json, "checksum", file->record.sha256) ||
+                             has_value(row->json, "checksum", file->sha384) ||
+                             has_value(row->json, "checksum", file->crc);
+        return is_same * SAME_CHECKSUM + (compare_key(file, row) == 0) * SAME_KEY +
+               has_value(row->json, "stamp", file->stamp) * SAME_STAMP;
+}
+
+static bool adopt(migration_plan *p, size_t index) {
+        const bool is_pending = p->states[index] == FILE_PENDING;
+        if (is_pending)
                 p->states[index] = FILE_ADOPTED;
-                a->count++;
-        }
-        if (!file->is_excluded && !migration_file_repeats(file) && (a->last == NULL || file > a->last))
-                a->last = file;
+        return is_pending;
 }
 
-/* Several files can have the same stamp or content, and then each needs its own row. */
-static bool adopt_by_value(migration_plan *p, const json_value *row, const char *column, bool *is_named, adoption *a) {
-        const bool is_stamp = strcmp(column, "stamp") == 0;
-        if (document_text(row, column).size == 0)
-                return false;
-        for (size_t i = 0; i < p->list->count; i++) {
-                const migration_file *file = &p->list->files[i];
-                if (!is_named[i] && has(row, column, is_stamp ? file->stamp : file->record.sha256)) {
-                        is_named[i] = true;
-                        adopt(p, i, a);
-                        return true;
+/* A key alone names every file that has it. Otherwise, equal files each need their own row. */
+static bool adopt_row(migration_plan *p, const foreign_row *row, bool *is_named, adoption *a) {
+        const migration_files *list = p->list;
+        const bool has_failed = has(row->json, "failed", "1"), is_through = has(row->json, "through", "1");
+        size_t best = 0;
+        int best_likeness = 0;
+        for (size_t i = 0; i < list->count; i++) {
+                const int own = likeness(&list->files[i], row);
+                if (own > best_likeness || (own == best_likeness && is_named[best])) {
+                        best = i;
+                        best_likeness = own;
                 }
+                if (is_through && compare_key(&list->files[i], row) < 0)
+                        a->count += adopt(p, i);
         }
-        return false;
-}
-
-static bool adopt_by_key(migration_plan *p, name_part part, const json_value *row, adoption *a) {
-        char name[MIGRATION_NAME_BYTES], key[MIGRATION_VERSION_BYTES], own[MIGRATION_VERSION_BYTES];
-        const bool is_through = has(row, "through", "1"), has_failed = has(row, "failed", "1");
-        bool is_found = false;
-        (void) snprintf(name, sizeof name, "%.*s", TEXT_OF(document_text(row, "key")));
-        if (!convention_name_part(name, part, key))
-                return false;
-        for (size_t i = 0; i < p->list->count; i++) {
-                const migration_record *record = &p->list->files[i].record;
-                if (!convention_name_part(part == PART_VERSION ? record->version : record->name, part, own))
+        for (size_t i = 0; i < list->count && best_likeness > 0 && !has_failed; i++) {
+                if (i != best && (best_likeness != SAME_KEY || compare_key(&list->files[i], row) != 0))
                         continue;
-                const int order = convention_compare(part, own, key);
-                is_found |= order == 0;
-                if ((order == 0 && !has_failed) || (order < 0 && is_through))
-                        adopt(p, i, a);
+                is_named[i] = true;
+                if (!adopt(p, i))
+                        continue;
+                a->count++;
+                if ((best_likeness & SAME_CHECKSUM) == 0 && list->files[i].is_sql &&
+                    document_text(row->json, "checksum").size > 0 && a->changed_count++ == 0)
+                        a->changed = &list->files[i];
         }
-        return is_found;
+        return best_likeness > 0;
 }
 
 adoption migration_plan_adopt(migration_plan *p, const convention_history *history, const json_value *rows) {
         bool is_named[p->list->count];
         adoption a = {0};
         memset(is_named, 0, sizeof is_named);
-        for (const json_value *row = rows; row != NULL; row = row->next) {
-                const bool has_failed = has(row, "failed", "1");
-                const bool is_found = (!has_failed && (adopt_by_value(p, row, "stamp", is_named, &a) ||
-                                                       adopt_by_value(p, row, "sha256", is_named, &a))) ||
-                                      adopt_by_key(p, history->key, row, &a);
-                if (has_failed)
-                        a.failed = a.failed ?: row;
-                else if (!is_found && !has(row, "optional", "1"))
-                        a.unknown = a.unknown ?: row;
+        for (foreign_row row = { .json = rows, .part = history->key }; row.json != NULL; row.json = row.json->next) {
+                char name[MIGRATION_NAME_BYTES];
+                (void) snprintf(name, sizeof name, "%.*s", TEXT_OF(document_text(row.json, "key")));
+                (void) convention_name_part(name, row.part, row.key);
+                const bool is_found = adopt_row(p, &row, is_named, &a);
+                if (has(row.json, "failed", "1"))
+                        a.failed = a.failed ?: row.json;
+                else if (!is_found && !has(row.json, "optional", "1"))
+                        a.unknown = a.unknown ?: row.json;
         }
         return a;
 }
 
 void migration_plan_baseline(migration_plan *p, size_t count) {
         rq_assert(count <= p->list->count);
-        for (size_t i = 0; i < count; i++)
-                adopt(p, i, &(adoption) {0});
+        for (size_t i = 0; i < p->list->count; i++)
+                if (p->states[i] == FILE_PENDING || p->states[i] == FILE_ADOPTED)
+                        p->states[i] = i < count ? FILE_ADOPTED : FILE_PENDING;
 }
 
 void migration_plan_use_checkpoint(migration_plan *p) {
@@ -178,4 +199,12 @@ const migration_file *migration_plan_last(const migration_plan *p) {
                 if (is_present(p, i) && !migration_file_repeats(&p->list->files[i]))
                         return &p->list->files[i];
         return NULL;
+}
+
+const migration_file *migration_plan_gapless_last(const migration_plan *p) {
+        const migration_file *last = migration_plan_last(p);
+        for (size_t i = 0; last != NULL && &p->list->files[i] < last; i++)
+                if (p->states[i] == FILE_PENDING)
+                        return NULL;
+        return last;
 }

@@ -26,7 +26,8 @@ bool migration_plan_read_own(migration_plan *p, const json_value *rows);
 
 typedef struct adoption {
         size_t count;                /* of the files that became FILE_ADOPTED */
-        const migration_file *last;  /* of all that the rows name, or NULL */
+        size_t changed_count;        /* of those, with another checksum than their row */
+        const migration_file *changed; /* the first of them, or NULL */
         const json_value *unknown;   /* the first row without a file, or NULL */
         const json_value *failed;    /* the first row of a file that the tool did not complete, or NULL */
 } adoption;
@@ -34,13 +35,16 @@ typedef struct adoption {
 /* Adopts the pending files that the rows of another tool's history name. */
 adoption migration_plan_adopt(migration_plan *p, const convention_history *history, const json_value *rows);
 
-/* Adopts the pending files among the first `count`. */
+/* Adopts the missing files among the first `count`, and no others. */
 void migration_plan_baseline(migration_plan *p, size_t count);
 
 void migration_plan_use_checkpoint(migration_plan *p);
 
 /* Returns the first applied or adopted file that should have run after this one, or NULL. */
 const migration_file *migration_plan_overtaker(const migration_plan *p, size_t index);
+
+/* The same as migration_plan_last(), but NULL if a pending file precedes it. */
+const migration_file *migration_plan_gapless_last(const migration_plan *p);
 
 size_t migration_plan_count(const migration_plan *p, file_state state);
 

@@ -116,25 +116,28 @@ static bool read_own(migration_job *m) {
         return false;
 }
 
-/* A first adoption must explain the whole database. */
+/* A first adoption must explain the whole database. A suggested baseline never covers a file that the history lacks. */
 static bool check_adoption(const survey *v, const convention_history *history, const adoption *a) {
-        char command[COMMAND_BYTES];
+        char command[COMMAND_BYTES], remedy[COMMAND_BYTES + 64];
         migration_job *m = v->m;
         const json_value *row = a->failed ?: a->unknown;
-        const rq_bytes key = document_text(row, document_text(row, "key").size > 0 ? "key" : "stamp");
-        (void) baseline_command(m, a->last, command);
+        const rq_bytes key = document_text(row, document_text(row, "stamp").size > 0 ? "stamp" : "key");
+        const migration_file *last = migration_plan_gapless_last(&m->plan);
+        if (last == NULL && migration_plan_last(&m->plan) != NULL)
+                (void) snprintf(remedy, sizeof remedy, "delete %s, and run the command again",
+                                row != NULL ? "that row" : "the rows of the outdated table");
+        else
+                (void) snprintf(remedy, sizeof remedy, "state the last file that the database has%s: %s",
+                                last == NULL ? ", or none" : "", baseline_command(m, last, command));
         if (a->failed != NULL)
                 return fleet_fail(m->job, ERROR_CONFLICT, "%s says that migration %.*s has failed, so a part of it "
-                                  "may be applied. Revert that part, and then run: %s", history->table, TEXT_OF(key),
-                                  a->last != NULL ? command : baseline_command(m, NULL, command));
+                                  "may be applied. Revert that part. Then %s", history->table, TEXT_OF(key), remedy);
         if (a->unknown != NULL)
                 return fleet_fail(m->job, ERROR_CONFLICT, "%s lists migration %.*s, which the directory lacks. Update "
-                                  "the directory, or state the last file that the database has (or none): %s",
-                                  history->table, TEXT_OF(key), command);
+                                  "the directory, or %s", history->table, TEXT_OF(key), remedy);
         if (v->source != NULL)
-                return fleet_fail(m->job, ERROR_CONFLICT, "both %s and %s list migrations. State the last file that "
-                                  "the database has: %s", v->source->table, history->table,
-                                  baseline_command(m, migration_plan_last(&m->plan), command));
+                return fleet_fail(m->job, ERROR_CONFLICT, "both %s and %s list migrations. To continue, %s",
+                                  v->source->table, history->table, remedy);
         return true;
 }
 
@@ -151,14 +154,19 @@ static bool adopt_history(survey *v, const convention_history *history) {
         char sql[1024];
         if (m->has_own_table && (m->row_count == 0 || !is_related(m, history)))
                 return true;
-        (void) snprintf(sql, sizeof sql, "SELECT substr(key, 1, 270) AS key, substr(stamp, 1, 23) AS stamp, substr("
-                        "sha256, 1, 65) AS sha256, iif(failed, '1', '') AS failed, iif(through, '1', '') AS through, "
-                        "iif(optional, '1', '') AS optional FROM (%s)", history->query);
+        (void) snprintf(sql, sizeof sql, "SELECT substr(ifnull(key, ''), 1, 270) AS key, substr(ifnull(stamp, ''), 1, "
+                        "23) AS stamp, substr(ifnull(checksum, ''), 1, 97) AS checksum, iif(failed, '1', '') AS failed,"
+                        " iif(through, '1', '') AS through, iif(optional, '1', '') AS optional FROM (%s)",
+                        history->query);
         if (!read_table(m, history->table, sql, &r, &rows))
                 return false;
         const adoption a = migration_plan_adopt(&m->plan, history, rows);
-        if (rows != NULL && !m->has_own_table && !check_adoption(v, history, &a))
+        if (rows != NULL && !m->has_own_table && m->run->options->mode != MIGRATE_BASELINE &&
+            !check_adoption(v, history, &a))
                 return false;
+        if (a.changed != NULL)
+                warn_once(m, "%s has changed since it was applied, by the checksum in %s. The change does not run "
+                          "(changed files: %zu)", a.changed->record.name, history->table, a.changed_count);
         if (a.count > 0)
                 v->source = history;
         return true;
@@ -174,17 +182,17 @@ static bool check_order(const survey *v, size_t index) {
                 return true;
         const bool is_wanted = m->run->options->is_out_of_order;
         if (!is_wanted && !m->has_own_table) {
-                rq_assert(v->source != NULL);
+                rq_assert(v->source != NULL && last != NULL);
                 m->plan.culprit = file;
                 return fleet_fail(m->job, ERROR_CONFLICT, "%s lacks this file, but lists the later %s. To run it, pass "
-                                  "--out-of-order. If the database has it, run: %s", v->source->table,
-                                  later->record.name, baseline_command(m, last, command));
+                                  "--out-of-order. If the database has every file up to %s, run: %s", v->source->table,
+                                  later->record.name, last->record.name, baseline_command(m, last, command));
         }
         bool is_numbered_before = false; /* otherwise version 0.6 would have run it next */
         for (size_t i = index + 1; i < m->run->list.count; i++)
                 is_numbered_before |= m->plan.states[i] == FILE_APPLIED &&
                                       !migration_file_repeats(&m->run->list.files[i]) &&
-                                      strverscmp(file->record.version, m->run->list.files[i].record.version) < 0;
+                                      strverscmp(file->record.version, m->run->list.files[i].record.version) <= 0;
         if (is_wanted || (file->is_plain && !is_numbered_before) || m->run->list.convention->applies_late) {
                 warn_once(m, "%s runs out of order: the later %s is already applied", file->record.name,
                           later->record.name);
@@ -202,20 +210,34 @@ static bool check_order(const survey *v, size_t index) {
 }
 
 /* A database that rq has migrated from the start is merely behind, and needs its files. */
-static void plan_baseline(const survey *v) {
+static bool plan_baseline(survey *v) {
         char command[COMMAND_BYTES];
         migration_job *m = v->m;
         const migration_run *run = m->run;
-        size_t missing_count = 0;
-        for (size_t i = 0; i < run->baseline_count; i++)
-                missing_count += m->plan.states[i] == FILE_PENDING;
-        if (m->row_count == 0 ? m->has_schema
-                              : run->is_forced || v->history_count > 0 || (v->is_older && run->is_single))
-                migration_plan_baseline(&m->plan, run->baseline_count);
-        else if (m->row_count > 0 && missing_count > 0)
-                warn_once(m, "nothing is recorded, because rqctl has already migrated it. If it has the "
-                          "later files too, run: %s --force",
+        /* A baseline is also the remedy for a history that cannot be read. */
+        for (size_t i = 0; i < v->history_count; i++)
+                if (!adopt_history(v, v->histories[i]) && m->job->error.is_transient)
+                        return false;
+        m->job->error = (fleet_error) {0};
+        const migration_file *unlisted = NULL;
+        size_t unlisted_count = 0;
+        for (size_t i = run->baseline_count; i-- > 0;)
+                if (m->plan.states[i] == FILE_PENDING) {
+                        unlisted = &run->list.files[i];
+                        unlisted_count++;
+                }
+        const bool records = m->row_count == 0 ? m->has_schema
+                                               : run->is_forced || v->source != NULL || (v->is_older && run->is_single);
+        migration_plan_baseline(&m->plan, records ? run->baseline_count : 0);
+        if (unlisted != NULL && records && v->source != NULL)
+                warn_once(m, "%s does not list %s, which is recorded nevertheless, and will never run (unlisted files: "
+                          "%zu). To run such a file, delete its row in rq_migrations", v->source->table,
+                          unlisted->record.name, unlisted_count);
+        if (unlisted != NULL && !records && m->row_count > 0)
+                warn_once(m, "nothing is recorded, because rqctl has already migrated it. If it has the later files "
+                          "too, run: %s --force",
                           baseline_command(m, &run->list.files[run->baseline_count - 1], command));
+        return true;
 }
 
 static bool plan_files(survey *v) {
@@ -246,7 +268,8 @@ bool migration_survey(migration_job *m) {
                 return false;
         if (m->run->options->mode != MIGRATE_BASELINE)
                 return m->outcome->is_known = plan_files(&v);
-        plan_baseline(&v);
+        if (!plan_baseline(&v))
+                return false;
         migration_plan_use_checkpoint(&m->plan);
         return true;
 }

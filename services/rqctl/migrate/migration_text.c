@@ -19,8 +19,10 @@ enum { COMMENT_BYTES = 64, DELIMITER_BYTES = 64 };
 /* These apply to a comment's letters alone. */
 #define UP_HEADING "?(migrate|migration)up?(migration|sql|script)"
 #define DOWN_HEADING "?(migrate|migration)down?(migration|sql|script)"
-#define REVERT_HEADING "?(migrate|migration|begin|start|goose|to|for)@(down|downgrade|rollback|undo|revert|reverse)" \
-                       "*(migration|script|section|sql|step|statement|change|s|this|here|below)"
+#define REVERT_HEADING "?(migrate|migration|begin|start|goose|to|for|name)@(down|downgrade|teardown|rollback|undo|" \
+                       "revert|reverse|backward)*(migration|script|section|sql|step|statement|change|s|this|here|below)"
+/* A tool's annotation that is none of the known ones may be a misspelled down marker. */
+#define UNKNOWN_MARKER "@(+goose|+migrate|migrate:)!(up*|statement@(begin|end)|notransaction|envsub*)"
 
 typedef struct reader {
         migration_text *text;
@@ -35,7 +37,8 @@ typedef struct reader {
         bool substitutes;
         size_t doubt_line;    /* of a comment that may begin a down section, until SQL follows it; or 0 */
         bool is_doubt_grave;  /* any SQL after it refuses the file */
-        size_t heading_line;  /* of the first such heading after SQL; or 0 */
+        size_t heading_line;  /* of the first such comment that refuses the file if a DROP or DELETE follows; or 0 */
+        size_t remark_line;   /* of one that does so only if that is the next statement; or 0 */
         char delimiter[DELIMITER_BYTES]; /* ends a statement, or "" */
         rq_err error;
 } reader;
@@ -219,19 +222,23 @@ static bool take_directive(reader *r, const comment *c, rq_bytes line) {
 static void take_down(reader *r, const comment *c) {
         const convention *own = r->rules->convention;
         const bool is_known = is(c->text, own->down) || is(c->text, ANY_DOWN) || (r->has_up && is(c->text, BARE_DOWN));
-        if (is_known || (r->has_up && is(c->letters, DOWN_HEADING))) {
+        if (r->begins_line && (is_known || (r->has_up && is(c->letters, DOWN_HEADING)))) {
                 if (!is_known || (own != CONVENTION_PLAIN && !is(c->text, own->down)))
                         warn(r, r->line, "this comment begins a down section, so the rest of the file does not run");
                 begin_section(r, NULL);
                 return;
         }
-        const bool is_heading = is(c->letters, REVERT_HEADING);
-        if (r->doubt_line == 0 && (is_heading || sql_word_is(c->first_word, "down") ||
-                                   sql_word_is(c->first_word, "rollback") || sql_word_is(c->first_word, "undo")))
+        if (r->is_open)
+                return;
+        const bool is_heading = is_known || is(c->letters, REVERT_HEADING) || is(c->text, UNKNOWN_MARKER);
+        const bool is_remark = sql_word_is(c->first_word, "down") || sql_word_is(c->first_word, "rollback");
+        if (r->doubt_line == 0 && (is_heading || (r->begins_line && (is_remark || sql_word_is(c->first_word, "undo")))))
                 r->doubt_line = r->line;
-        r->is_doubt_grave |= is(c->text, BARE_DOWN);
+        r->is_doubt_grave |= r->begins_line && is(c->text, BARE_DOWN);
         if (is_heading && r->has_sql && r->heading_line == 0)
                 r->heading_line = r->line;
+        if (is_remark && r->has_sql && r->begins_line)
+                r->remark_line = r->line;
 }
 
 /* Acts on a comment that has a line of its own. */
@@ -240,6 +247,8 @@ static void take_comment(reader *r, size_t end) {
         const comment c = comment_of(r->file + r->at, end - r->at);
         if (own->has_directives && take_directive(r, &c, rq_bytes_of(r->file + r->at, end - r->at)))
                 return;
+        if (is(c.text, own->up) && r->has_sql && !r->has_up)
+                warn(r, r->line, "the SQL before this comment runs too");
         if (is(c.text, own->up) && own->has_many_sections) {
                 begin_section(r, &r->text->up);
                 r->has_up = true;
@@ -263,7 +272,7 @@ static void take_comment(reader *r, size_t end) {
 /* Decides about the comments that may begin a down section, now that SQL follows them. */
 static void take_sql(reader *r, rq_bytes lexeme) {
         const bool removes = sql_word_is(lexeme, "drop") || (!r->is_open && sql_word_is(lexeme, "delete"));
-        const size_t line = r->is_doubt_grave ? r->doubt_line : removes ? r->heading_line : 0;
+        const size_t line = r->is_doubt_grave ? r->doubt_line : !removes ? 0 : r->heading_line ?: r->remark_line;
         if (line > 0 && !r->rules->is_allowed)
                 refuse(r, line, "this comment may begin a down section. If it does, write -- migrate:down; otherwise "
                        "reword it, or pass --allow %s", r->rules->name);
@@ -272,6 +281,8 @@ static void take_sql(reader *r, rq_bytes lexeme) {
                      "runs. To leave that out, write -- migrate:down");
         r->doubt_line = 0;
         r->is_open = lexeme.data[0] != ';';
+        if (!r->is_open)
+                r->remark_line = 0;
         r->has_sql |= r->is_open && r->section == &r->text->up;
 }
 
@@ -279,8 +290,12 @@ static void read_lexeme(reader *r) {
         const sql_lexeme lexeme = sql_scan(rq_bytes_of(r->file, r->size), r->at);
         if (lexeme.open != 0 && lexeme.open != '\n')
                 refuse(r, r->line, "this quote or comment is never closed");
-        if (lexeme.kind == SQL_LEXEME_COMMENT && r->begins_line)
+        if (lexeme.kind == SQL_LEXEME_COMMENT && r->begins_line) {
                 take_comment(r, lexeme.end);
+        } else if (lexeme.kind == SQL_LEXEME_COMMENT) {
+                const comment c = comment_of(r->file + r->at, lexeme.end - r->at);
+                take_down(r, &c);
+        }
         if (lexeme.kind == SQL_LEXEME_COMMENT || lexeme.kind == SQL_LEXEME_BLANK) {
                 copy_to(r, lexeme.end);
         } else {
@@ -292,12 +307,12 @@ static void read_lexeme(reader *r) {
 
 /* A section that does not run need not be valid SQL. */
 static void skip_line(reader *r) {
+        r->begins_line = true;
         r->at += strspn(r->file + r->at, " \t");
         const size_t end = r->at + strcspn(r->file + r->at, "\n");
         if (strncmp(r->file + r->at, "--", 2) == 0)
                 take_comment(r, end);
         copy_to(r, end < r->size ? end + 1 : end);
-        r->begins_line = true;
 }
 
 static void skip_delimiter(reader *r) {
@@ -317,8 +332,10 @@ rq_err migration_text_read(migration_text *text, const migration_rules *rules, r
         if (utf8_valid_prefix(file) < file.size)
                 refuse(&r, migration_line_at(file, utf8_valid_prefix(file)),
                        "the text is not UTF-8. Convert the file with iconv");
-        if (strchr(r.file, '\r') != NULL && strchr(r.file, '\n') == NULL)
-                refuse(&r, 1, "its lines end in CR, which does not end a comment. Use LF or CRLF");
+        size_t hidden;
+        if (sql_scan_find_cr_comment(file, &hidden))
+                refuse(&r, migration_line_at(file, hidden), "its lines end in CR, which does not end a comment. Use LF "
+                       "or CRLF");
         while (r.at < r.size && r.error >= 0 && text->problem == NULL) {
                 if (r.section == NULL)
                         skip_line(&r);

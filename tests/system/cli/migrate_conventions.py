@@ -89,7 +89,7 @@ def directories_of_tools(c):
             ("wrangler", files_that_log("0001_a.sql", "0002_b.sql", "0002_c.sql", "10_d.sql", prefix="-- Migration number: 0001\n"), "1 2 3 4"),
             ("wrangler", {**files_that_log("0002_b.sql", "0002_c.sql"), "../wrangler.toml": "[[d1_databases]]"}, "1 2"),
             ("sqlx", {"1_a.sql": f"COMMIT; PRAGMA foreign_keys=OFF; BEGIN; {logs(1)} COMMIT; BEGIN;", "../Cargo.toml": 'sqlx = "0.8"'}, "1"),
-            ("golang-migrate", {**files_that_log("9_a.up.sql", "10_b.up.sql"), "9_a.down.sql": logs("x")}, "1 2")]:
+            ("golang-migrate", {**files_that_log("9_a.up.sql", "10_b.up..sql"), "9_a.down.sql": logs("x")}, "1 2")]:
         p = Project(o, files)
         said = p.run(says=[f"Convention: {tool} ", f"(database: {p.name})"], log=log)
         c.check("Warning" not in said, f"{list(files)}: {said}")
@@ -156,12 +156,22 @@ def nothing_is_silent(c):
 
     for up, down in (("UP:", "DOWN:"), ("==== UP ====", "==== DOWN ===="), ("+micrate Up", "+micrate Down")):
         Project(o, {"1.sql": f"-- {up}\n{logs(1)}-- {down}\nDROP TABLE log;"}).run(log="1")
-    for comment in ("-- Rollback", "/* DOWN */", "-- down.sql --", "-- To revert:", "--- Undo migration ---"):
+    for comment in ("-- Rollback", "/* DOWN */", "-- down.sql --", "-- To revert:", "--- Undo migration ---", "-- +goose Dwon", "-- Teardown",
+                    "-- Down (run manually)", "SELECT 1; -- migrate:down"):
         p = Project(o, {"1.sql": f"{logs(1)}{comment}\nDROP TABLE log;{logs(2)}"})
         p.run("--convention", "plain", status=1, says="1.sql:2: this comment may begin a down section", log="")
         p.run("--convention", "plain", "--allow", "1.sql", says="1.sql:2: this comment looks like", log="2")
     Project(o, {"1.sql": f"{logs(1)}-- Rollback: not possible\n{logs(2)}"}).run(says="1.sql:2: this comment looks like", log="1 2")
     Project(o, {"1.sql": f"-- Revert\nDROP TABLE IF EXISTS old;{logs(1)}-- Down\n-- DROP TABLE log;"}).run(log="1")
+
+    Project(o, {"1.sql": f"{logs(1)}-- CR\r{logs(2)}"}).run(status=1, says="1.sql:2: its lines end in CR", log="")
+    Project(o, {"1_a.sql": f"{logs(1)}-- +goose Up\n{logs(2)}"}).run(says="1_a.sql:2: the SQL before this comment runs too")
+    Project(o, {**first, "2_b.down.sql": ""}).run(says="there is no 2_b.up.sql")
+    Project(o, {**first, "2_b.down.sqlite.sql": "DELETE FROM log"}).run(status=1, says="may revert", log="")
+    Project(o, files_that_log("1_a.up.sql", "1_b.up.sql")).run("--allow", "1_b.up.sql", log="1 2")
+    Project(o, {**files_that_log("1_a.sql", "2_b.sql", prefix="-- +goose Up\n"), "3_c.sql": ""}).run(says="Convention: goose")
+    p = Project(o, files_that_log("V1__a.sql", "V2__b.sql", "V3_c.sql"))
+    p.run("--placeholder", "a=b", status=1, says=["flyway, which would not run V3_c.sql", "has no placeholders"], log="")
 
     p = Project(o, {**files_that_log("V1__a.sql", "V3__c.sql"), "V2__b.kt": ""})
     p.run(status=1, says="--skip V2__b.kt", log="")
@@ -186,6 +196,9 @@ def late_files(c):
             p.run(status=1, says="--out-of-order", log="1 2")
         p.run(*["--out-of-order"] * (not is_applied), says="runs out of order", log="1 2 late")
         p.run(says="1 at version 3.", log="1 2 late")
+    p = Project(o, {**files_that_log("1_a.sql"), **journal("1_a")})
+    p.run()
+    p.add({"1_b.sql": logs(2), **journal("1_b", "1_a")}).run(status=1, says="--out-of-order", log="1")
 
 
 def migrated_by_version_0_6(c):
@@ -227,12 +240,12 @@ def histories_of_tools(c):
             (nested, table("d1_migrations", "id, name", *(f"1, '{name}'" for name in list(nested)[:2]))),
             ({**flat, **journal("01_a", "02_b", "03_c")}, table("__drizzle_migrations", "id, hash, created_at", "1, 'edited', 1000", "2, 'edited', 2000")),
             (nested, table("__drizzle_migrations", "id, hash, created_at", "1, 'edited', 1767225601000", f"2, '{hashlib.sha256(logs(2).encode()).hexdigest()}', 0")),
-            (nested, table("_prisma_migrations", "migration_name, finished_at, rolled_back_at", "'20260101000001_a', 1, NULL", "'20260101000002_a', 1, NULL",
-                           "'20260101000003_a', NULL, 1")),
+            (nested, table("_prisma_migrations", "migration_name, finished_at, rolled_back_at, checksum", "'20260101000001_a', 1, NULL, ''",
+                           "'20260101000002_a', 1, NULL, ''", "'20260101000003_a', NULL, 1, ''")),
             (flat, table("goose_db_version", "id, version_id, is_applied", "1, 0, 1", "2, 1, 1", "3, 2, 1", "4, 3, 1", "5, 3, 0")),
             (flat, table("schema_migrations", "version", "'01'", "'02'")),
             (flat, table("schema_migrations", "version, dirty", "2, 0")),
-            (flat, table("_sqlx_migrations", "version, success", "1, 1", "2, 1")),
+            (flat, table("_sqlx_migrations", "version, success, checksum", "1, 1, x''", "2, 1, x''")),
             (flat, table("atlas_schema_revisions", "version, type, applied, total", "'02', 1, 0, 0", "'.atlas_cloud_identifier', 2, 0, 0")),
             (files_that_log(*(f"2026-01-0{n}-000000_a/up.sql" for n in (1, 2, 3))), table("__diesel_schema_migrations", "version", "'20260101000000'", "'20260102000000'")),
             ({**files_that_log("V1__a.sql", "V1_5__b.sql", "V3__c.sql"), "R__v.sql": logs("r")},
@@ -250,7 +263,7 @@ def doubtful_histories(c):
     o = Operator(c)
     files = files_that_log("1_a.sql", "2_b.sql", "3_c.sql")
     for history, message in [(table("schema_migrations", "version, dirty", "3, 1"), "migration 3 has failed"),
-                             (table("_sqlx_migrations", "version, success", "1, 1", "2, 1", "3, 0"), "migration 3 has failed"),
+                             (table("_sqlx_migrations", "version, success, checksum", "1, 1, x''", "2, 1, x''", "3, 0, x''"), "migration 3 has failed"),
                              (table("d1_migrations", "name", "'0_squashed.sql'", "'1_a.sql'", "'2_b.sql'"), "0_squashed.sql, which the directory lacks"),
                              (table("schema_migrations", "version, applied_at", "2, 0"), "1_a.sql: schema_migrations lacks this file"),
                              (table("schema_migrations", "version", 1) + table("d1_migrations", "name", "'1_a.sql'", "'2_b.sql'"), "both ")]:
@@ -258,6 +271,13 @@ def doubtful_histories(c):
         p.follow(p.run(status=1, says=message, log=""))
         p.run(log="3")
     Project(o, files, LOG, *table("d1_migrations", "name", "'2_b.sql'")).run("--out-of-order", log="1 3")
+    sums = [f"{n}, {int(n != 2)}, x'{hashlib.sha384(logs(n).encode()).hexdigest()}'" for n in (1, 2, 3)]
+    p = Project(o, files, LOG, *table("_sqlx_migrations", "version, success, checksum", *sums))
+    c.check("--baseline" not in p.run(status=1, says="delete that row"), "no baseline covers the failed file")
+    o.admin.within(p.name).sql("DELETE FROM _sqlx_migrations WHERE version = 2")
+    p.add({"3_c.sql": logs("edited")}).run("--out-of-order", says=["3_c.sql has changed since", "(changed files: 1)"], log="2")
+    Project(o, files, LOG, *table("schema_migrations", "version", 1)).run("--baseline", "2", says="schema_migrations does not list 2_b.sql")
+    Project(o, files, LOG, *table("_sqlx_migrations", "version, success", "1, 1")).run("--baseline", "1", says="Recorded 1 ")
     p = Project(o, files, LOG, *table("goose_db_version", "id, version_id, is_applied", "1, 1, 1", "2, 7, 1"))
     p.run("--baseline", "none")
     p.run(log="1 2 3")
