@@ -87,7 +87,7 @@ def the_database_is_named(c):
     """Settings, prompts and alarms are those of the selected database, and times have their zone."""
     work = tempfile.mkdtemp(dir=c.args.dir)
     config, rows, script = (os.path.join(work, name) for name in ("backup.json", "prices.csv", "old.sql"))
-    for path, text in ((config, json.dumps({"version": 1, "type": "file", "interval": "1s", "sub": {"dir": work, "name": "db.sqlite"}})),
+    for path, text in ((config, json.dumps({"version": 1, "type": "file", "interval": "1s", "vacum": True, "sub": {"dir": work, "name": "db.sqlite"}})),
                        (rows, "Größe\n$4.50\n"), (script, "-- rows\rDELETE FROM t;\r")):
         with open(path, "w", encoding="utf-8", newline="") as f:
             f.write(text)
@@ -120,5 +120,6 @@ def the_database_is_named(c):
 
     Base(node, "shop").json("DELETE", "/db/read-only")
     root.json("PUT", "/databases/shop/size-limit", {"size_limit": 4096})
-    b.one(".notice p", "n1, n2: ")
-    c.check(len(b.all(".notice p")) == 1, b.text(".notice"))
+    b.one(".notice p", "shop: at least 90 %")
+    b.one(".notice p", "n1, n2: ")      # both report the misspelled key
+    c.check(len(b.all(".notice p")) == 2, b.text(".notice"))
