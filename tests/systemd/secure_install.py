@@ -9,7 +9,7 @@ from handbook import block, count, put
 
 USERS = "docs/access.md"
 COMMANDS = block(*THREE_NODES, "rqctl init") + block(USERS, "One database per application", "--owner").splitlines(keepends=True)[0]
-SHOP = "http://localhost:4000/databases/shop/"
+WIKI = "http://localhost:4000/databases/wiki/"
 TRACE = "strace -f --seccomp-bpf -qq -v -s 100000 -e trace=execve -A -o /tmp/executed"
 
 
@@ -46,7 +46,7 @@ def three_commands(operator, nodes, tally):
     nodes[0].sh(f"""sed -i '1s|^|command="{TRACE} sh -c \\\\"$SSH_ORIGINAL_COMMAND\\\\"" |' ~root/.ssh/authorized_keys""")
     said = types(operator, COMMANDS.replace("rqctl", TRACE + " rqctl"))
     nodes[0].sh("cd ~root/.ssh; cp id_ed25519.pub authorized_keys")
-    tally.check(count(COMMANDS) == 3 and "https://10.0.0.1:4001/databases/shop/" in said and "Access control is enabled" in said, said)
+    tally.check(count(COMMANDS) == 3 and "https://10.0.0.1:4001/databases/wiki/" in said and "Access control is enabled" in said, said)
     said, token = said.rsplit(None, 1)
     operator.write_file("/tmp/token", token)
     operator.sh("chmod 600 /tmp/token")
@@ -65,14 +65,14 @@ def an_application_connects(operator, nodes, tally):
     types(operator, block("docs/proxy.md", "Installation", "rq-proxy@app"))
     wait(operator, "curl -fsS localhost:4000/proxy/readyz")
     nodes[0].sh("systemctl stop rq.target rq-gateway rq-consensus rq-store")
-    operator.sh(f"cd; rqsql --token-file /tmp/token {SHOP} 'CREATE TABLE t(x)' 'INSERT INTO t VALUES(42)'")
-    refuses(operator, tally, f"rqsql {SHOP} 'SELECT 1'", "401")
+    operator.sh(f"cd; rqsql --token-file /tmp/token {WIKI} 'CREATE TABLE t(x)' 'INSERT INTO t VALUES(42)'")
+    refuses(operator, tally, f"rqsql {WIKI} 'SELECT 1'", "401")
     refuses(operator, tally, "rqsql --token-file /tmp/token 'SELECT 1'", "lacks")
     operator.sh("cd; rqctl install")  # starts n1
 
 
 def has_the_row(node):
-    return node.wait("rqsql --database shop '.consistency none' 'SELECT x FROM t' | grep -q 42")
+    return node.wait("rqsql --database wiki '.consistency none' 'SELECT x FROM t' | grep -q 42")
 
 
 def it_can_be_repeated(operator, nodes, tally):
@@ -113,7 +113,7 @@ def the_first_node_is_removed(operator, nodes, tally):
     tally.check("systemctl disable" in said and "Starting n1" not in said and
                 "10.0.0.1" not in operator.sh("cd; cat cluster/admin.profile cluster/rq-proxy/app.conf"), f"n1 is still listed: {said}")
     wait(nodes[0], "rqsql 'SELECT 1' 2>&1 | grep -q 'leader not found'")
-    said = operator.sh("cd; export RQSQL_PROFILE=cluster/old.profile; rqsql --database shop 'SELECT x FROM t' && rqctl token list && rqctl backup --all x.tar")
+    said = operator.sh("cd; export RQSQL_PROFILE=cluster/old.profile; rqsql --database wiki 'SELECT x FROM t' && rqctl token list && rqctl backup --all x.tar")
     tally.check("42" in said, f"with an outdated profile: {said}")
     operator.sh("systemctl stop rq.target")
 
@@ -153,7 +153,7 @@ def the_password_changes_and_a_node_moves(operator, nodes, tally):
     refuses(operator, tally, "rqctl -u admin --password-file old nodes", "401")
     nodes[2].kill()
     types(operator, block("docs/members.md", "Replace a failed machine", "node add"))
-    said = operator.sh("cd; rqsql -H 10.0.0.4 --database shop --token-file /tmp/token 'SELECT x FROM t'")
+    said = operator.sh("cd; rqsql -H 10.0.0.4 --database wiki --token-file /tmp/token 'SELECT x FROM t'")
     tally.check("42" in said and has_the_row(operator), f"the new n3 says: {said}")
 
 
@@ -172,7 +172,7 @@ def host_names_and_a_witness(operator, nodes, tally):
         machine.sh("for i in 1 2 3; do echo 10.0.0.$i db$i; done >>/etc/hosts; sed -i 's/^/db*,/' ~root/.ssh/known_hosts")
     operator.sh("cd; rm -r cluster; rqctl init --secure a=db1 b=db2:5001 w=db3; echo 'witness = true' >>cluster/w/rq.conf")
     refuses(operator, tally, "rqctl install a --replace --yes --wait 1s", "a is installed, but not ready")
-    said = types(operator, "rqctl install --replace; rqctl database create shop --owner shop; rqctl nodes")
+    said = types(operator, "rqctl install --replace; rqctl database create wiki --owner wiki; rqctl nodes")
     tally.check("Starting a" in said and re.search(r"\bw\W+witness", said), f"with a witness: {said}")
     tally.check(nodes[2].sh("grep -rl admin /etc/rq/credentials", check=False) == "", "the witness has the administrator")
 
