@@ -83,8 +83,11 @@ class Container:
         """name -> (pid outside, uid)"""
         found = {}
         for pid in json.loads(run("runc", "ps", "--format", "json", self.name).stdout or "[]"):
-            with open("/proc/%d/status" % pid, encoding="utf-8") as f:
-                lines = dict(line.rstrip("\n").split(":\t", 1) for line in f if ":\t" in line)
+            try:
+                with open("/proc/%d/status" % pid, encoding="utf-8") as f:
+                    lines = dict(line.rstrip("\n").split(":\t", 1) for line in f if ":\t" in line)
+            except (FileNotFoundError, ProcessLookupError):     # it has ended since the listing
+                continue
             found[lines["Name"]] = (pid, int(lines["Uid"].split("\t")[0]), lines["State"][0])
         return found
 
