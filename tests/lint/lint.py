@@ -243,7 +243,7 @@ def gateway_has_layers():
 
 
 SYSTEM_HARNESS = {"browser.py", "cases.py", "cluster_net.py", "cluster_nodes.py", "conda_programs.py", "database_sockets.py", "guide_form.py", "named_form.py", "proxy_form.py",
-                  "quick-cc", "rqnode.py", "rqproxy.py", "wire.c"}
+                  "quick-cc", "rqnode.py", "rqproxy.py", "slow_link.c", "slow_link.py", "wire.c"}
 
 
 def system_tests_are_sorted():
