@@ -126,6 +126,12 @@ static const rq_flag flags[] = {
                "stop Raft when this node is removed from the cluster", IN(RAFT), NO_EFFECT),
         SWITCH("raft-cluster-remove-shutdown", "false", CONSENSUS, "leave the cluster when stopping", IN(RAFT)),
         SWITCH("raft-non-voter", "false", CONSENSUS | DISCOVERY, "run as a read replica", IN(RAFT), COMMON),
+        DURATION("raft-contact-interval", "0s", CONSENSUS,
+                 "on a read replica with a metered link: how often it exchanges messages with the voters while idle; "
+                 "0: with every heartbeat", IN(RAFT), .min = SECOND, .max = 600 * SECOND, .zero_off = true),
+        NUMBER("raft-priority", "0", CONSENSUS,
+               "on a voter: leadership returns to the healthy voter with the highest priority", IN(RAFT),
+               .max = 1000),
         SWITCH("witness", "false", RQ_USED_ALL,
                "run as a witness: a third vote for two full nodes, which stores recent log entries but no database",
                IN(RAFT), COMMON),

@@ -32,6 +32,7 @@ static void read_times(const rq_config *config, consensus_config *c) {
         c->reap_learner_us = (uint64_t) rq_config_duration_us(config, "raft-reap-read-only-node-timeout");
         if (c->join_interval_us < JOIN_INTERVAL_US_MIN)
                 c->join_interval_us = JOIN_INTERVAL_US_MIN;
+        c->contact_interval_us = (uint64_t) rq_config_duration_us(config, "raft-contact-interval");
         c->history_us = (uint64_t) rq_config_duration_us(config, "history-time");
         c->forming_timeout_us = (uint64_t) rq_config_duration_us(config, "bootstrap-expect-timeout");
 }
@@ -95,6 +96,7 @@ rq_err consensus_config_read(const rq_config *config, consensus_config *ret_conf
                 .discovers = rq_config_string(config, "disco-mode")[0] != '\0',
                 .join_attempts = (uint32_t) rq_config_int(config, "join-attempts"),
                 .stays_learner = rq_config_bool(config, "raft-non-voter"),
+                .priority = (uint32_t) rq_config_int(config, "raft-priority"),
                 .witness = rq_config_bool(config, "witness"),
                 .witness_stops = strcasecmp(rq_config_string(config, "witness-full"), "stop") == 0,
                 .auth_file = rq_config_string(config, "auth"), .join_as = rq_config_string(config, "join-as"),

@@ -23,6 +23,8 @@ typedef struct consensus_config {
         uint32_t join_attempts;
         uint64_t join_interval_us;
         bool stays_learner;        /* -raft-non-voter */
+        uint64_t contact_interval_us; /* -raft-contact-interval, which counts only while the node is a read replica */
+        uint32_t priority;         /* -raft-priority */
         bool witness;              /* -witness, and on such a node: ... */
         bool witness_stops;        /* ... -witness-full stop */
         uint64_t witness_bytes;    /* ... -witness-log-size */

@@ -14,6 +14,7 @@ enum {
         HELLO_VIRGIN = 1,
         HELLO_VISITOR = 2, HELLO_WITNESS = 4,
         HELLO_LOG_BYTES = 16,
+        HELLO_PREFERENCES_BYTES = 8,
         HELLO_CONFIGURATION_BYTES = 8,
         HELLO_START_BYTES = 32 + 4 * PEER_START_EARLIER,
         HELLO_TAIL_BYTES = HELLO_CONFIGURATION_BYTES + HELLO_START_BYTES,
@@ -114,7 +115,8 @@ rq_err peer_hello_encode(const peer_hello *hello, rq_buf *out) {
         const size_t node = strlen(hello->node_id), address = strlen(hello->raft_addr), api = strlen(hello->api_addr);
         const size_t size = PEER_HELLO_FIXED_BYTES + node + address + api + HELLO_TAIL_BYTES;
         const size_t log_bytes = hello->witness ? HELLO_LOG_BYTES : 0;
-        rq_err r = rq_buf_reserve(out, size + log_bytes);
+        const size_t preferences_bytes = hello->protocol_minor >= PEER_MINOR_PREFERENCES ? HELLO_PREFERENCES_BYTES : 0;
+        rq_err r = rq_buf_reserve(out, size + log_bytes + preferences_bytes);
         if (r < 0)
                 return r;
         uint8_t *to = out->data + out->size;
@@ -142,7 +144,11 @@ rq_err peer_hello_encode(const peer_hello *hello, rq_buf *out) {
                 rq_put_u64(to + size, hello->log_base);
                 rq_put_u64(to + size + 8, hello->log_last);
         }
-        out->size += size + log_bytes;
+        if (preferences_bytes > 0) {
+                rq_put_u32(to + size + log_bytes, hello->priority);
+                rq_put_u32(to + size + log_bytes + 4, hello->contact_interval_ms);
+        }
+        out->size += size + log_bytes + preferences_bytes;
         return RQ_OK;
 }
 
@@ -189,6 +195,11 @@ rq_err peer_hello_decode(rq_bytes body, peer_hello *ret_hello) {
         if (hello.witness && body.size - tail >= HELLO_TAIL_BYTES + HELLO_LOG_BYTES) {
                 hello.log_base = rq_get_u64(in + tail + HELLO_TAIL_BYTES);
                 hello.log_last = rq_get_u64(in + tail + HELLO_TAIL_BYTES + 8);
+        }
+        const size_t preferences = tail + HELLO_TAIL_BYTES + (hello.witness ? HELLO_LOG_BYTES : 0);
+        if (hello.protocol_minor >= PEER_MINOR_PREFERENCES && body.size >= preferences + HELLO_PREFERENCES_BYTES) {
+                hello.priority = rq_get_u32(in + preferences);
+                hello.contact_interval_ms = rq_get_u32(in + preferences + 4);
         }
         *ret_hello = hello;
         return RQ_OK;

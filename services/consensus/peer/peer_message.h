@@ -72,6 +72,8 @@ typedef struct peer_hello {
         raft_index configuration;
         peer_start start;          /* since minor 3 */
         raft_index log_base, log_last; /* of a witness: the entry before its first one, and its last one */
+        uint32_t priority;         /* -raft-priority */
+        uint32_t contact_interval_ms; /* -raft-contact-interval */
 } peer_hello;
 
 /* The largest body and payload that this type may have. False: the type is unknown, and the frame

@@ -10,7 +10,7 @@
 
 enum {
         PEER_VERSION        = 1,
-        PEER_PROTOCOL_MINOR = 9, /* of this build; an older receiver can ignore what a minor adds */
+        PEER_PROTOCOL_MINOR = 10, /* of this build; an older receiver can ignore what a minor adds */
         PEER_FEATURE_LEVEL  = RECORD_FEATURE_LEVEL, /* for additions that all members must know before they are used */
 };
 
@@ -40,6 +40,7 @@ enum {
         PEER_MINOR_DATABASE_MARKS   = 9,
         PEER_MINOR_DEMOTE           = 9,
         PEER_MINOR_WITNESS_CLOCK    = 9, /* an older node would trust it like a full node's */
+        PEER_MINOR_PREFERENCES      = 10, /* HELLO has a priority and a contact interval */
 };
 
 #endif

@@ -57,6 +57,17 @@ remote *peers_member_of_disk(const peers *p, const rq_uuid *disk_uuid) {
         return NULL;
 }
 
+void peers_note_hello(remote *r, const peer_hello *hello) {
+        memcpy(r->api_addr, hello->api_addr, sizeof r->api_addr);
+        memcpy(r->said, hello->raft_addr, sizeof r->said);
+        r->protocol_minor = hello->protocol_minor;
+        r->feature_level = hello->feature_level;
+        r->start = hello->start;
+        r->witness = hello->witness;
+        r->priority = hello->priority;
+        r->contact_interval_ms = hello->contact_interval_ms;
+}
+
 void peers_update_up(peers *p, remote *r) {
         const bool up = r->out[PEER_CONTROL].up && r->in[PEER_CONTROL] != NULL;
         char peer[MEMBERSHIP_ADDRESS_MAX + 32];
@@ -360,6 +371,7 @@ rq_err peers_set_members(peers *p, const membership *members) {
                         r = remote_new(p, m->raft_addr, m);
                 if (r != NULL) {
                         r->admitted = false;
+                        r->replica = m->stays;
                         memcpy(r->listed, m->raft_addr, sizeof r->listed);
                 } else {
                         for (size_t k = 0; k < count; k++)
@@ -699,7 +711,8 @@ bool peers_view_of(const peers *p, raft_id id, peers_view *ret_view) {
                 .id = r->id, .node_id = r->node_id, .raft_addr = r->address, .api_addr = r->api_addr, .up = r->up,
                 .said_addr = r->said, .protocol_minor = r->protocol_minor, .feature_level = r->feature_level,
                 .refused = r->refused_us != 0, .witness = r->witness,
-                .start = r->start, .elsewhere = r->elsewhere,
+                .start = r->start, .elsewhere = r->elsewhere, .priority = r->priority,
+                .contact_interval_us = r->replica ? r->contact_interval_ms * UINT64_C(1000) : 0,
                 .since_us = r->since_us, .problem = problem_of(r),
         };
         for (size_t i = 0; i < PEER_CLASSES; i++)

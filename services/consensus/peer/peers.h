@@ -292,6 +292,8 @@ typedef struct peers_view {
         uint16_t protocol_minor;         /* likewise */
         uint32_t feature_level;          /* what the last HELLO that was let in said; 0: there was none yet */
         peer_start start;                /* likewise; number 0: none */
+        uint32_t priority;               /* likewise: its -raft-priority */
+        uint64_t contact_interval_us;    /* likewise: its -raft-contact-interval; 0 unless it is a read replica */
         bool up;                         /* in both directions: this node reaches it, and it reaches this node */
         bool refused;                    /* its machine answered last that no node runs there */
         bool tls;                        /* this node's control connection to it is encrypted */

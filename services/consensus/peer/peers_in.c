@@ -37,9 +37,7 @@ static void attach(inbound *in, remote *r, peer_class class) {
         r->place = in->from;
         r->placed = true;
         peers_learn_address(in->p, r, hello);
-        r->feature_level = hello->feature_level;
-        r->start = hello->start;
-        r->witness = hello->witness;
+        peers_note_hello(r, hello);
         if (older != NULL) {
                 /* The other side has noticed what this node hasn't: the older connection is dead. */
                 older->remote->in[class] = NULL;

@@ -58,6 +58,8 @@ struct remote {
         uint16_t protocol_minor;    /* likewise */
         uint32_t feature_level;     /* what the last HELLO that was let in said; 0: there was none yet */
         peer_start start;           /* likewise */
+        uint32_t priority, contact_interval_ms; /* likewise */
+        bool replica;               /* a read replica, by the membership */
         char api_addr[PEER_API_ADDRESS_MAX + 1];
         outbound out[PEER_CLASSES];
         inbound *in[PEER_CLASSES];
@@ -111,6 +113,7 @@ peer_hello peers_hello_for(const peers *p, peer_class class);
 bool peers_is_formed(const peers *p);
 remote *peers_member(const peers *p, raft_id id);                    /* NULL: none */
 remote *peers_member_of_disk(const peers *p, const rq_uuid *disk_uuid);
+void peers_note_hello(remote *r, const peer_hello *hello); /* of a connection that was let in */
 void peers_update_up(peers *p, remote *r);
 /* This member's node has said where it is. Connections that aren't up are dialled there. */
 void peers_learn_address(peers *p, remote *r, const peer_hello *hello);
