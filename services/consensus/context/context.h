@@ -96,6 +96,12 @@ static inline const membership *node_members(const node_context *node) { return 
 /* NULL: the store is not connected. */
 static inline ipc_link *node_store_link(const node_context *node) { return ipc_connector_link(node->store.connector); }
 
+/* Whether this is a member without a vote. It may be catching up to become a voter. */
+static inline bool node_is_replica(const node_context *node, raft_id id) {
+        const member *m = node_find_member(node, id);
+        return m != NULL && !m->voter && !m->outgoing;
+}
+
 static inline bool node_is_unformed(const node_context *node) {
         return node->lifecycle.membership == LIFECYCLE_UNFORMED;
 }

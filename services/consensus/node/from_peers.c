@@ -1,7 +1,5 @@
 #include "node/from_peers.h"
 
-#include "requests/relay.h"
-
 static const raft_term TERM_LEAP_MAX = (raft_term) 1 << 32, /* a thousand elections a second, for seven weeks */
                        TERM_MAX = (raft_term) 1 << 62;
 
@@ -32,7 +30,7 @@ static rq_err on_message(void *arg, raft_id from, const raft_message *message, r
 
 static rq_err on_forward(void *arg, const driver_forward *forward) {
         const parts *p = arg;
-        requests_on_forward(p->requests, forward);
+        relay_on_forward(p->relay, forward);
         return RQ_OK;
 }
 
@@ -48,7 +46,7 @@ static void on_down(void *arg, raft_id id, bool refused) {
                 return;
         driver_peer_down(p->node->driver, id, refused);
         probes_on_down(p->probes, id);
-        relay_on_peer(p->node, id, (rq_bytes) {0});
+        relay_on_peer(p->relay, id, (rq_bytes) {0});
         node_wake(p->node);
 }
 
@@ -80,7 +78,8 @@ static void on_pong(void *arg, raft_id from, uint64_t number, const peer_lags *l
 
 static void on_turn(void *arg, raft_id from, rq_bytes word) {
         const parts *p = arg;
-        relay_on_peer(p->node, from, word);
+        node_state_send_term(p->node_state); /* it would reset a lock that its leader has just reserved */
+        relay_on_peer(p->relay, from, word);
 }
 
 static void on_alarms(void *arg, raft_id from, bool asks, rq_bytes list) {

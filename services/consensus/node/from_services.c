@@ -4,7 +4,6 @@
 #include "context/replies.h"
 #include "context/waiters.h"
 #include "log/log.h"
-#include "requests/relay.h"
 
 enum { SMALL_BODY_BYTES = 256, ADDRESSES_BYTES_MAX = 8192 + 64 /* the list, and the rest of the body */ };
 
@@ -76,7 +75,7 @@ static rq_err on_compare(void *arg, ipc_link *link, const ipc_frame *frame) {
 
 TO_PART(on_propose,      requests,      requests_on_propose)
 TO_PART(on_read,         requests,      requests_on_read)
-TO_PART(on_turn,         node,          relay_on_word)
+TO_PART(on_turn,         relay,         relay_on_word)
 TO_PART(on_status_get,   status,        status_on_get)
 TO_PART(on_log_fetch,    shipping,      shipping_on_fetch)
 TO_PART(on_log_shipped,  shipping,      shipping_on_shipped)
@@ -130,7 +129,7 @@ static void on_gateway_down(void *arg, ipc_link *link) {
         gateways_remove(p->node->gateways, link);
         if (ipc_link_role(link) == IPC_GATEWAY) {
                 join_auth_gateway_gone(p->join_auth);
-                relay_gateway_gone(p->node);
+                relay_gateway_gone(p->relay);
         }
 }
 

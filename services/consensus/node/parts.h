@@ -36,6 +36,8 @@
 #include "replication/replication.h"
 #include "replication/stages.h"
 #include "requests/horizon.h"
+#include "requests/lock_gate.h"
+#include "requests/relay.h"
 #include "requests/requests.h"
 #include "snapshot/position.h"
 #include "snapshot/snapshot_in.h"
@@ -77,6 +79,8 @@
         PART(shipping,         node, storage)                                                                          \
         PART(requests,         node, admission, leader, stages)                                                        \
         PART(node_state,       node, admission, backups, clocks, feed, leader, old_copies)                             \
+        PART(lock_gate,        node, requests)                                                                         \
+        PART(relay,            node, lock_gate)                                                                        \
         PART(handover,         node)                                                                                   \
         PART(status,           node, apart, backups, clocks, comparison, divergence, enrollment, feed, late_node,      \
                                leader, left_behind, member_alarms, old_copies, probes, purge, requests, safety,        \

@@ -17,6 +17,7 @@ struct node_state {
 
         rq_uuid weak_store; /* gateways, */
         bool makes_backups; /* and rq-backup */
+        raft_term term;     /* as gateways know it */
         uint64_t log_clock_us;      /* the clock of the last entry when it was sampled */
         int64_t log_clock_start_us; /* as in NodeState */
         int64_t lag_us;             /* as gateways know it */
@@ -132,6 +133,7 @@ void node_state_send(struct node_state *s, ipc_link *link) {
                 body.weak_store = (ProtobufCBinaryData) { .data = store.bytes, .len = sizeof store.bytes };
         if (link == NULL) {
                 s->weak_store = store;
+                s->term = body.term;
                 s->makes_backups = body.makes_backups;
         }
         size_t size = rq__node_state__get_packed_size(&body);
@@ -142,6 +144,11 @@ void node_state_send(struct node_state *s, ipc_link *link) {
         for (ipc_link *one; (one = gateways_next(s->node->gateways, &cursor)) != NULL;)
                 if (link == NULL || one == link)
                         (void) ipc_link_send(one, IPC_NODE_STATE, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
+}
+
+void node_state_send_term(struct node_state *s) {
+        if (s->term != node_term(s->node))
+                node_state_send(s, NULL);
 }
 
 static void step(void *arg) {

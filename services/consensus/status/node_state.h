@@ -17,5 +17,7 @@ rq_err node_state_init(struct node_state *s, node_context *node, const struct ad
                        struct leader *leader, const struct old_copies *old_copies);
 
 void node_state_send(struct node_state *s, ipc_link *link); /* NULL: to all */
+/* Tells the gateways of a new term now, instead of at the end of the iteration. */
+void node_state_send_term(struct node_state *s);
 
 #endif

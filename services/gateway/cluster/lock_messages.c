@@ -35,8 +35,11 @@ bool lock_tell_member(ipc_link *link, uint64_t member, lock_message message) {
         return tell(link, 0, &to, message);
 }
 
-bool lock_tell_all(ipc_link *link, uint64_t request_id, lock_message message) {
+bool lock_tell_voters(ipc_link *link, uint64_t request_id, uint64_t holder, lock_message message) {
         Rq__Turn to = RQ__TURN__INIT;
         to.to = RQ__TURN__TO__ALL;
+        to.voters_only = true;
+        to.member = holder;
+        to.database = message.database;
         return tell(link, request_id, &to, message);
 }

@@ -16,7 +16,7 @@ typedef enum lock_message_type {
         LOCK_ALIVE      = 9,  /* the reply to a probe; since version 0.4 */
         LOCK_WANTED     = 12, /* a write waits; since version 0.6 */
         LOCK_PROLONG    = 14, /* the holder needs another -transaction-turn-timeout; since version 0.6 */
-        /* From the coordinator to all. */
+        /* From the coordinator to the voters, and to read replicas that have a request. */
         LOCK_YIELD      = 4,  /* hold back all writes but those of this transaction, and reply when you are ready */
         LOCK_RELEASE    = 5,
         LOCK_PROBE      = 8,  /* every LOCK_TICK_MS while the lock is in use; since version 0.4 */
@@ -42,7 +42,8 @@ rq_err lock_message_read(rq_bytes text, lock_message *ret_message);
 /* link: to consensus. False: it is NULL, or consensus is too old. */
 bool lock_tell_leader(ipc_link *link, lock_message message);
 bool lock_tell_member(ipc_link *link, uint64_t member, lock_message message);
-/* Consensus replies under request_id with the number of recipients. */
-bool lock_tell_all(ipc_link *link, uint64_t request_id, lock_message message);
+/* Consensus replies under request_id with the number of recipients. It also holds back the writes of all read replicas
+ * but the holder, or none if that is 0. */
+bool lock_tell_voters(ipc_link *link, uint64_t request_id, uint64_t holder, lock_message message);
 
 #endif

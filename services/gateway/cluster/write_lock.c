@@ -229,11 +229,13 @@ static void grant(write_lock *lock, const rq_uuid *transaction, bool is_local) {
         await_drain(lock);
 }
 
+/* During an election, the request waits for the next leader. Local locks at several nodes would cause conflicts. */
 static bool request(write_lock *lock, const rq_uuid *transaction) {
         gateway *gw = lock->gw;
-        if (gw->locks->term == 0 || gw->node.members < 2 || rq_clock_mono_us() < lock->local_until_us ||
-            write_locks_store_is_silent(gw) || !tell_leader(lock, LOCK_REQUEST, transaction))
+        if (!gw->node.known || gw->node.members < 2 || rq_clock_mono_us() < lock->local_until_us ||
+            write_locks_store_is_silent(gw) || (gw->locks->term != 0 && !tell_leader(lock, LOCK_REQUEST, transaction)))
                 return false;
+        lock->was_probed = false;
         lock->requester = *transaction;
         lock->coordinator_ticks = lock_is_yielded(lock->state) ? lock->coordinator_ticks : 0;
         fire(lock, LOCK_ON_REQUEST);
@@ -349,10 +351,11 @@ static void on_state_over(void *arg) {
         }
 }
 
-/* While others have the lock, the coordinator sends no reply. The request is repeated, since it may have restarted. */
+/* A queued request gets no reply, only probes. It is repeated, since the coordinator may have restarted. */
 static void on_no_reply(void *arg) {
         write_lock *lock = arg;
-        if (lock_is_yielded(lock->state) && tell_leader(lock, LOCK_REQUEST, &lock->requester))
+        const bool is_queued = RQ_TAKE(lock->was_probed, false) || lock_is_yielded(lock->state);
+        if (is_queued && tell_leader(lock, LOCK_REQUEST, &lock->requester))
                 rq_timer_set(&lock->request_timer, REPLY_US);
         else
                 write_lock_use_local(lock, LOCK_LOCAL_MS, false);
@@ -396,17 +399,18 @@ static void on_grant(write_lock *lock, const rq_uuid *transaction) {
                 resume_holder(lock);
 }
 
-void write_lock_on_message(write_lock *lock, uint64_t member, const lock_message *message) {
+void write_lock_on_message(write_lock *lock, lock_member member, const lock_message *message) {
         gateway *gw = lock->gw;
         const rq_uuid *transaction = &message->transaction;
         if (message->type >= LOCK_YIELD && message->type <= LOCK_PROBE) {
-                lock->coordinator_member = member;
+                lock->coordinator_member = member.id;
                 lock->coordinator_ticks = 0;
         }
         switch (message->type) {
         case LOCK_PROBE:
                 lock->local_until_us = 0;
-                (void) lock_tell_member(ipc_connector_link(gw->consensus), member,
+                lock->was_probed = true;
+                (void) lock_tell_member(ipc_connector_link(gw->consensus), member.id,
                                         (lock_message) { LOCK_ALIVE, *transaction, lock->database });
                 return;
         case LOCK_YIELD:
@@ -455,13 +459,15 @@ void write_lock_use_local(write_lock *lock, uint64_t ms, bool is_lost) {
         (is_lost && lock_is_yielded(lock->state) ? end : resume_waiters)(lock);
 }
 
-/* A holder continues, wherever it is, and may have a conflict. */
-void write_lock_on_new_term(write_lock *lock) {
+/* A holder continues, wherever it is, and may have a conflict. If this node has yielded while it knew no leader, it was
+ * the new one that asked. */
+void write_lock_on_new_term(write_lock *lock, bool had_leader) {
+        const bool stays = lock_is_granted(lock->state) || (!had_leader && lock_is_yielded(lock->state));
         lock->coordinator_member = lock->local_until_us = 0;
         lock->is_local = true;
         lock_coordinator_clear(&lock->coordinator);
         fire(lock, LOCK_ON_CANCEL);
-        (lock_is_granted(lock->state) ? resume_waiters : end)(lock);
+        (stays ? resume_waiters : end)(lock);
 }
 
 void write_lock_withdraw(write_lock *lock) {

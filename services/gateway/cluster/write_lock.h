@@ -23,6 +23,7 @@ typedef struct write_lock {
         bool owes_ready;    /* the coordinator waits for this node's writes */
         bool is_prolonged;  /* its holder has no time limit */
         bool was_wanted;    /* the coordinator knows that a write waits here */
+        bool was_probed;    /* the coordinator has probed this node since its request */
         uint64_t shared_until_us; /* until then, further transactions of this node may take it under the same grant */
         uint64_t keep_after_us;   /* it is not kept between transactions before */
         uint64_t brief_after_us;  /* it is not taken briefly before */
@@ -81,11 +82,11 @@ void write_lock_note_place(write_lock *lock, const queue_member *m);
 void write_lock_advance_soon(write_lock *lock);
 
 /* Events, for write_locks.c. */
-void write_lock_on_message(write_lock *lock, uint64_t member, const lock_message *message);
+void write_lock_on_message(write_lock *lock, lock_member member, const lock_message *message);
 void write_lock_report_ready(write_lock *lock); /* if it owes that, and may */
 /* The coordinator is not asked for ms. If it is lost, it will not release the lock either. */
 void write_lock_use_local(write_lock *lock, uint64_t ms, bool is_lost);
-void write_lock_on_new_term(write_lock *lock);
+void write_lock_on_new_term(write_lock *lock, bool had_leader);
 void write_lock_withdraw(write_lock *lock); /* this node can finish no write, so others must not wait for it */
 void write_lock_stop(write_lock *lock);
 

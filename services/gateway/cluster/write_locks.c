@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "consensus.pb-c.h"
 #include "feature_levels.h"
@@ -174,18 +175,21 @@ static void on_tick(void *arg) {
 /* --- events ----------------------------------------------------------------------------- */
 
 /* A gateway is gone. It may have been the coordinator. */
-static void on_gone(write_lock *lock, uint64_t member) {
+static void on_gone(write_lock *lock, lock_member member) {
         lock_coordinator_gone(&lock->coordinator, member);
-        const bool was_coordinator = lock->coordinator_member == member ||
-                                     (lock->coordinator_member == 0 && lock->gw->node.role != ROLE_LEADER);
+        const bool was_coordinator = lock->coordinator_member == member.id ||
+                                     (lock->coordinator_member == 0 && lock->gw->node.role != ROLE_LEADER &&
+                                      !member.is_replica);
         if (waits_for_coordinator(lock) && was_coordinator)
                 write_lock_use_local(lock, lock_is_requested(lock->state) ? LOCK_TICK_MS : 0, true);
 }
 
-/* A notice from consensus names no database, so every lock gets it. */
+static lock_member sender_of(const Rq__Turn *from) { return (lock_member) { from->member, from->is_replica }; }
+
+/* Such a notice from consensus names no database, so every lock gets it. */
 static void take_notice(write_lock *lock, const Rq__Turn *notice, uint64_t request_id) {
         if (notice->member != 0)
-                on_gone(lock, notice->member);
+                on_gone(lock, sender_of(notice));
         else if (request_id != 0)
                 lock_coordinator_told(&lock->coordinator, request_id, notice->told, notice->older);
         else if (lock->state == LOCK_REQUESTED)
@@ -202,13 +206,16 @@ rq_err write_locks_on_frame(void *arg, ipc_link *link, const ipc_frame *frame) {
                 return RQ_EPROTO;
         const Rq__Turn envelope = *body; /* it has numbers only */
         rq__turn__free_unpacked(body, NULL);
-        if (envelope.member == 0 || frame->payload.size == 0) {
+        if (envelope.write_waits) {
+                if ((lock = write_locks_find(gw, envelope.database)) != NULL)
+                        lock_coordinator_write_waits(&lock->coordinator);
+        } else if (envelope.member == 0 || frame->payload.size == 0) {
                 while ((lock = next_lock(gw, lock)) != NULL)
                         take_notice(lock, &envelope, frame->request_id);
         } else if (lock_message_read(frame->payload, &message) >= 0 &&
                    (lock = write_locks_find_or_add(gw, message.database)) != NULL) {
                 write_locks_start_ticking(gw);
-                write_lock_on_message(lock, envelope.member, &message);
+                write_lock_on_message(lock, sender_of(&envelope), &message);
         }
         return RQ_OK;
 }
@@ -217,9 +224,9 @@ void write_locks_on_node_state(gateway *gw) {
         const uint64_t term = gw->node.known && gw->node.leader_id[0] != '\0' ? gw->node.term : 0;
         if (term == gw->locks->term || gw->stopping)
                 return;
-        gw->locks->term = term;
+        const bool had_leader = RQ_TAKE(gw->locks->term, term) != 0;
         for (write_lock *lock = NULL; (lock = next_lock(gw, lock)) != NULL;)
-                write_lock_on_new_term(lock);
+                write_lock_on_new_term(lock, had_leader);
 }
 
 /* --- life ------------------------------------------------------------------------------- */
