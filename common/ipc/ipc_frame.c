@@ -32,6 +32,7 @@ bool ipc_type_is_known(uint16_t type) {
         case IPC_JOIN_CHECKED:
         case IPC_PROMOTE:
         case IPC_DEMOTE:
+        case IPC_HANDOVER:
         case IPC_COMPARE:
         case IPC_TURN:
         case IPC_COMMITTED:

@@ -7,7 +7,7 @@
 
 enum {
         IPC_VERSION        = 1,
-        IPC_PROTOCOL_MINOR = 19, /* of this build; an older receiver can ignore what a minor adds */
+        IPC_PROTOCOL_MINOR = 20, /* of this build; an older receiver can ignore what a minor adds */
         IPC_FEATURE_LEVEL  = 1,  /* for additions that all services must know before they are used */
 };
 
@@ -34,6 +34,7 @@ enum {
         IPC_MINOR_NAMED_HORIZON  = 18, /* an older service would use the default database's horizon */
         IPC_MINOR_DATABASE_MARKS = 18, /* an older service would take all marks for the default database's */
         IPC_MINOR_NEW_DATABASES  = 19, /* an older gateway would take AccessState.only_new for all databases */
+        IPC_MINOR_HANDOVER       = 20,
 };
 
 #endif

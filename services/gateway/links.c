@@ -142,7 +142,8 @@ static rq_err on_node_state(void *arg, ipc_link *link, const ipc_frame *frame) {
                                      .feature_level = message->feature_level,
                                      .clock_start_us = message->clock_start_us,
                                      .log_clock_start_us = message->log_clock_start_us,
-                                     .catching_up = message->catching_up };
+                                     .catching_up = message->catching_up,
+                                     .is_sole_voter = message->is_sole_voter || message->members == 1 };
                 access_set_clock(gw->access, view->clock_start_us);
                 (void) steady_clock_decode(rq_bytes_of(message->clock.data, message->clock.len), &view->clock);
                 if (message->database_id.len == RQ_UUID_BYTES)
@@ -256,6 +257,7 @@ static const ipc_rule consensus_rules[] = {
         { IPC_REMOVE_DONE, IPC_CONSENSUS, SMALL_BODY, 0, on_reply },
         { IPC_STATUS, IPC_CONSENSUS, 0, STATUS_BYTES_MAX, on_reply },
         { IPC_TURN, IPC_CONSENSUS, SMALL_BODY, ROLL_MESSAGE_BYTES_MAX, on_word },
+        { IPC_HANDOVER, IPC_CONSENSUS, SMALL_BODY, 0, lock_pause_on_frame },
         { IPC_ALARMS, IPC_CONSENSUS, 0, 0, alarm_watch_on_ask },
         { IPC_JOIN_CHECK, IPC_CONSENSUS, SMALL_BODY, BASIC_AUTH_BYTES_MAX, join_users_on_check },
 };

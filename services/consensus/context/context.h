@@ -97,7 +97,7 @@ static inline const membership *node_members(const node_context *node) { return 
 static inline ipc_link *node_store_link(const node_context *node) { return ipc_connector_link(node->store.connector); }
 
 /* Whether this is a member without a vote. It may be catching up to become a voter. */
-static inline bool node_is_replica(const node_context *node, raft_id id) {
+static inline bool node_lacks_vote(const node_context *node, raft_id id) {
         const member *m = node_find_member(node, id);
         return m != NULL && !m->voter && !m->outgoing;
 }

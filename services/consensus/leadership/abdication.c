@@ -11,6 +11,7 @@ enum {
 struct abdication {
         node_context *node;
         const struct feed *feed;
+        const struct priority *priority;
         const struct replication *replication;
         struct storage *storage;
 
@@ -36,7 +37,7 @@ static void step(void *arg) {
         const uint64_t pause_us = urgent == NULL ? OFFER_RARE_US : a->was_taken ? OFFER_US : OFFER_AGAIN_US;
         if (a->offered_us != 0 && now_us < a->offered_us + pause_us)
                 return;
-        const bool begun = driver_transfer(a->node->driver, 0) >= 0;
+        const bool begun = driver_transfer(a->node->driver, priority_successor(a->priority)) >= 0;
         if (begun && !a->is_told)
                 rq_log_notice("%s: offering leadership to another node", why);
         a->is_told |= begun;
@@ -45,9 +46,11 @@ static void step(void *arg) {
 }
 
 rq_err abdication_init(struct abdication *a, node_context *node, const struct feed *feed,
-                       const struct replication *replication, struct storage *storage) {
+                       const struct priority *priority, const struct replication *replication,
+                       struct storage *storage) {
         a->node = node;
         a->feed = feed;
+        a->priority = priority;
         a->replication = replication;
         a->storage = storage;
         return RQ_OK;

@@ -5,6 +5,7 @@
 #define RQ_CONSENSUS_ABDICATION_H
 
 #include "context/part.h"
+#include "leadership/priority.h"
 #include "replication/feed.h"
 #include "replication/replication.h"
 #include "storage/storage.h"
@@ -12,6 +13,6 @@
 struct abdication;
 extern const part abdication_part;
 rq_err abdication_init(struct abdication *a, node_context *node, const struct feed *feed,
-                       const struct replication *replication, struct storage *storage);
+                       const struct priority *priority, const struct replication *replication, struct storage *storage);
 
 #endif

@@ -8,6 +8,7 @@
 
 struct handover {
         node_context *node;
+        struct priority *priority;
 
         waiters waiting;
         raft_id leaders[WAITERS_MAX]; /* the leader when the client asked: another node is to lead */
@@ -55,21 +56,26 @@ static Rq__TransferDone__Outcome transfer_target(const node_context *node, const
                                                   : RQ__TRANSFER_DONE__OUTCOME__NOT_FOUND;
 }
 
-void handover_add(struct handover *h, uint32_t gateway, uint64_t request_id, const char *node_id, bool wait,
+static rq_err begin(struct handover *h, raft_id to, bool is_manual) {
+        priority_note_transfer(h->priority, is_manual);
+        return driver_transfer(h->node->driver, to != 0 ? to : priority_successor(h->priority));
+}
+
+void handover_add(struct handover *h, uint32_t gateway, uint64_t request_id, const transfer_request *request,
                   uint64_t deadline_us) {
         const raft_id leader = node_leader(h->node);
         raft_id to;
-        Rq__TransferDone__Outcome outcome = transfer_target(h->node, node_id, &to);
+        Rq__TransferDone__Outcome outcome = transfer_target(h->node, request->node_id, &to);
         const char *text = outcome == RQ__TRANSFER_DONE__OUTCOME__FAILED ? "it is a witness, and has no database" : "";
         int place = -1;
-        if (outcome == RQ__TRANSFER_DONE__OUTCOME__DONE && wait) {
+        if (outcome == RQ__TRANSFER_DONE__OUTCOME__DONE && request->waits) {
                 place = waiters_add(&h->waiting, gateway, request_id, deadline_us);
                 if (place < 0) {
                         outcome = RQ__TRANSFER_DONE__OUTCOME__FAILED;
                         text = "too many of these requests at a time";
                 }
         }
-        if (outcome == RQ__TRANSFER_DONE__OUTCOME__DONE && driver_transfer(h->node->driver, to) < 0) {
+        if (outcome == RQ__TRANSFER_DONE__OUTCOME__DONE && begin(h, to, request->is_manual) < 0) {
                 outcome = RQ__TRANSFER_DONE__OUTCOME__FAILED;
                 text = "no member is ready to take over";
         }
@@ -115,8 +121,9 @@ static uint64_t next_deadline_us(const void *arg) {
         return waiters_look_us(&h->waiting);
 }
 
-rq_err handover_init(struct handover *h, node_context *node) {
+rq_err handover_init(struct handover *h, node_context *node, struct priority *priority) {
         h->node = node;
+        h->priority = priority;
         return RQ_OK;
 }
 

@@ -16,6 +16,7 @@ enum {
 
 struct shutdown {
         node_context *node;
+        const struct priority *priority;
         struct removals *removals;
         struct storage *storage;
 
@@ -37,7 +38,7 @@ void shutdown_begin(struct shutdown *s) {
                 removals_leave(s->removals, s->deadline_us);
         }
         s->is_handing_over = s->node->o.config.step_down && node_leads(s->node) &&
-                             driver_transfer(s->node->driver, 0) >= 0;
+                             driver_transfer(s->node->driver, priority_successor(s->priority)) >= 0;
         node_wake(s->node);
 }
 
@@ -108,8 +109,10 @@ static uint64_t next_deadline_us(const void *arg) {
         return rq_clock_mono_us() < s->handover_deadline_us ? s->handover_deadline_us : s->deadline_us;
 }
 
-rq_err shutdown_init(struct shutdown *s, node_context *node, struct removals *removals, struct storage *storage) {
+rq_err shutdown_init(struct shutdown *s, node_context *node, const struct priority *priority, struct removals *removals,
+                     struct storage *storage) {
         s->node = node;
+        s->priority = priority;
         s->removals = removals;
         s->storage = storage;
         return rq_timer_init(&s->failure, node->o.loop, on_failure, s);

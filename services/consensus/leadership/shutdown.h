@@ -9,12 +9,14 @@
 #define RQ_CONSENSUS_SHUTDOWN_H
 
 #include "context/part.h"
+#include "leadership/priority.h"
 #include "membership/removals.h"
 #include "storage/storage.h"
 
 struct shutdown;
 extern const part shutdown_part;
-rq_err shutdown_init(struct shutdown *s, node_context *node, struct removals *removals, struct storage *storage);
+rq_err shutdown_init(struct shutdown *s, node_context *node, const struct priority *priority, struct removals *removals,
+                     struct storage *storage);
 
 void shutdown_begin(struct shutdown *s);
 

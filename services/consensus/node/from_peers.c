@@ -12,6 +12,7 @@ TO_PART(on_clock,    peer_clock,           clocks,         clocks_on_clock)
 TO_PART(on_horizon,  peer_horizon,         horizon,        horizon_on_peer)
 TO_PART(on_obstacle, peer_obstacle,        stuck,          stuck_on_obstacle)
 TO_PART(on_outcomes, peer_outcomes,        divergence,     divergence_on_outcomes)
+TO_PART(on_priority, peer_preference,      priority,       priority_on_peer)
 TO_PART(on_profile,  peer_profile,         divergence,     divergence_on_profile)
 TO_PART(on_refuted,  peer_refuted,         divergence,     divergence_on_refuted)
 TO_PART(on_released, peer_released,        log_release,    log_release_on_released)
@@ -222,7 +223,7 @@ void from_peers_route(parts *p, peers_options *options) {
                 .on_old_copy = on_old_copy, .term_max = term_max, .on_pong = on_pong, .lags = own_lags,
                 .on_turn = on_turn, .on_safety = on_safety, .log_range = log_range, .on_horizon = on_horizon,
                 .on_backups = on_backups, .on_alarms = on_alarms, .on_visit = on_visit, .credentials = credentials,
-                .succession = tell_succession, .on_succeeded = on_succeeded, .arg = p,
+                .succession = tell_succession, .on_succeeded = on_succeeded, .on_preference = on_priority, .arg = p,
         };
         options->snapshots = (peers_snapshots) {
                 .on_offer = on_offer, .on_chunk = on_chunk, .on_reply = on_reply, .on_wanted = on_wanted,

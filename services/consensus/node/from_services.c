@@ -16,10 +16,10 @@ static rq_err on_transfer(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (body == NULL)
                 return RQ_EPROTO;
         (void) snprintf(node_id, sizeof node_id, "%s", body->node_id);
-        const bool wait = body->wait;
+        const transfer_request request = { .node_id = node_id, .waits = body->wait, .is_manual = !body->for_drain };
         const uint64_t deadline_us = request_deadline_us(body->timeout_us);
         rq_arena_reset(p->node->arena);
-        handover_add(p->handover, gateways_number(link), frame->request_id, node_id, wait, deadline_us);
+        handover_add(p->handover, gateways_number(link), frame->request_id, &request, deadline_us);
         return RQ_OK;
 }
 
@@ -76,6 +76,7 @@ static rq_err on_compare(void *arg, ipc_link *link, const ipc_frame *frame) {
 TO_PART(on_propose,      requests,      requests_on_propose)
 TO_PART(on_read,         requests,      requests_on_read)
 TO_PART(on_turn,         relay,         relay_on_word)
+TO_PART(on_handover,     priority,      priority_on_gateway)
 TO_PART(on_status_get,   status,        status_on_get)
 TO_PART(on_log_fetch,    shipping,      shipping_on_fetch)
 TO_PART(on_log_shipped,  shipping,      shipping_on_shipped)
@@ -93,6 +94,7 @@ static const ipc_rule gateway_rules[] = {
         { IPC_PROMOTE,    IPC_GATEWAY, MEMBERSHIP_NODE_MAX + SMALL_BODY_BYTES, 0, on_remove },
         { IPC_COMPARE,    IPC_GATEWAY, SMALL_BODY_BYTES, 0, on_compare },
         { IPC_TURN,       IPC_GATEWAY, SMALL_BODY_BYTES, PEER_TURN_WORD_MAX, on_turn },
+        { IPC_HANDOVER,   IPC_GATEWAY, SMALL_BODY_BYTES, 0, on_handover },
         { IPC_STATUS_GET, IPC_GATEWAY | IPC_BACKUP | IPC_CDC | IPC_TOOL, SMALL_BODY_BYTES, 0, on_status_get },
         { IPC_ADDRESSES,  IPC_DISCOVERY, ADDRESSES_BYTES_MAX, 0, on_addresses },
         { IPC_LOG_FETCH,   IPC_BACKUP, SMALL_BODY_BYTES, 0, on_log_fetch },

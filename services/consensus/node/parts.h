@@ -21,7 +21,9 @@
 #include "compare/source_check.h"
 #include "compare/stuck.h"
 #include "leadership/abdication.h"
+#include "leadership/fitness.h"
 #include "leadership/handover.h"
+#include "leadership/priority.h"
 #include "leadership/shutdown.h"
 #include "membership/former_address.h"
 #include "membership/join_auth.h"
@@ -59,7 +61,7 @@
         PART(leader,           node)                                                                                   \
         PART(retention,        node, log_release, shipping, snapshot_sends, storage)                                   \
         PART(purge,            node, clocks, retention, storage)                                                       \
-        PART(abdication,       node, feed, replication, storage)                                                       \
+        PART(abdication,       node, feed, priority, replication, storage)                                             \
         PART(steering,         node, divergence, join_auth, roster, stuck)                                             \
         PART(removals,         node, steering)                                                                         \
         PART(digests,          node, comparison, divergence)                                                           \
@@ -81,10 +83,11 @@
         PART(node_state,       node, admission, backups, clocks, feed, leader, old_copies)                             \
         PART(lock_gate,        node, requests)                                                                         \
         PART(relay,            node, lock_gate)                                                                        \
-        PART(handover,         node)                                                                                   \
+        PART(handover,         node, priority)                                                                         \
         PART(status,           node, apart, backups, clocks, comparison, divergence, enrollment, feed, late_node,      \
-                               leader, left_behind, member_alarms, old_copies, probes, purge, requests, safety,        \
-                               shipping, snapshot_receipt, snapshot_sends, source_check, stages, steering, storage)    \
+                               leader, left_behind, member_alarms, old_copies, priority, probes, purge, requests,      \
+                               safety, shipping, snapshot_receipt, snapshot_sends, source_check, stages, steering,     \
+                               storage)                                                                                \
         /* The source check decides whether a snapshot may begin. */                                                   \
         PART(source_check,     node, comparison, divergence, snapshot_sends, stuck)                                    \
         PART(snapshot_sends,   node)                                                                                   \
@@ -94,9 +97,12 @@
         PART(copy_check,       node, comparison, divergence, snapshot_receipt, stuck)                                  \
         PART(stuck,            node)                                                                                   \
         PART(horizon,          node)                                                                                   \
+        /* After all parts that may start a transfer. */                                                               \
+        PART(fitness,          node, clocks, divergence, feed, replication, storage, stuck)                            \
+        PART(priority,         node, fitness)                                                                          \
         /* Last, once nothing more is written or sent. */                                                              \
         PART(storage,          node)                                                                                   \
-        PART(shutdown,         node, removals, storage)                                                                \
+        PART(shutdown,         node, priority, removals, storage)                                                      \
         /* These have no step. */                                                                                      \
         PART(admission,        node, disk_space, late_node, left_behind, roster, safety, size_limits, storage)         \
         PART(apart,            node, enrollment, left_behind)                                                          \

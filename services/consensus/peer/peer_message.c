@@ -4,6 +4,7 @@
 #include "peer/peer_backups.h"
 #include "peer/peer_horizon.h"
 #include "peer/peer_outcomes.h"
+#include "peer/peer_preference.h"
 #include "peer/peer_safety.h"
 #include "peer/peer_snapshot.h"
 
@@ -61,6 +62,7 @@ bool peer_type_limits(uint16_t type, uint32_t *ret_body_bytes_max, uint32_t *ret
         case PEER_TURN: body = PEER_TURN_BYTES; payload = PEER_TURN_WORD_MAX; break;
         case PEER_BACKUPS: body = PEER_BACKUPS_BYTES; break;
         case PEER_HORIZON: body = PEER_HORIZON_BYTES; break;
+        case PEER_PREFERENCE: body = PEER_PREFERENCE_BYTES; break;
         case PEER_SAFETY: body = PEER_SAFETY_BYTES; break;
         case PEER_ALARMS: body = PEER_ALARMS_BYTES; payload = PEER_ALARMS_MAX; break;
         case PEER_OLD_COPY: body = PEER_OLD_COPY_BYTES; break;

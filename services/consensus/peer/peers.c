@@ -513,6 +513,12 @@ rq_err peers_send_safety(peers *p, const peer_safety *safety) {
         return send_frame(p, safety->to, PEER_CONTROL, PEER_SAFETY, rq_bytes_of(body, sizeof body), NULL, 0);
 }
 
+rq_err peers_send_preference(peers *p, const peer_preference *message) {
+        uint8_t body[PEER_PREFERENCE_BYTES];
+        peer_preference_encode(message, body);
+        return send_frame(p, message->to, PEER_CONTROL, PEER_PREFERENCE, rq_bytes_of(body, sizeof body), NULL, 0);
+}
+
 rq_err peers_send_horizon(peers *p, const peer_horizon *message) {
         uint8_t body[PEER_HORIZON_BYTES];
         const size_t size = peer_horizon_encode(message, body);

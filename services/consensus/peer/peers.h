@@ -14,6 +14,7 @@
 #include "peer/peer_horizon.h"
 #include "peer/peer_message.h"
 #include "peer/peer_outcomes.h"
+#include "peer/peer_preference.h"
 #include "peer/peer_safety.h"
 #include "peer/peer_snapshot.h"
 #include "tls/tls.h"
@@ -98,6 +99,7 @@ typedef struct peers_changes {
         void (*on_backups)(void *arg, const peer_backups *said);   /* may be NULL */
         void (*on_safety)(void *arg, const peer_safety *said);     /* may be NULL */
         void (*on_horizon)(void *arg, const peer_horizon *message); /* may be NULL */
+        void (*on_preference)(void *arg, const peer_preference *message); /* may be NULL */
         void (*log_range)(void *arg, raft_index *ret_base, raft_index *ret_last); /* for a witness's HELLO */
         void (*on_alarms)(void *arg, raft_id from, bool asks, rq_bytes list); /* see peers_send_alarms(); may be NULL */
         /* The response to peers_send_ping(). May be NULL. */
@@ -257,6 +259,7 @@ rq_err peers_send_alarms(peers *p, raft_id to, bool asks, rq_bytes list);
 
 rq_err peers_send_safety(peers *p, const peer_safety *safety);
 rq_err peers_send_horizon(peers *p, const peer_horizon *message);
+rq_err peers_send_preference(peers *p, const peer_preference *message); /* an older build skips it */
 rq_err peers_send_backups(peers *p, const peer_backups *backups); /* to members of minor 7 (peers_view) or later */
 
 /* Makes a third connection to this member, until peers_snapshot_disconnect(). on_link() tells when

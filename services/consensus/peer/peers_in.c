@@ -305,6 +305,17 @@ static rq_err take_horizon(inbound *in, rq_bytes body) {
         return RQ_OK;
 }
 
+static rq_err take_preference(inbound *in, rq_bytes body) {
+        const peers_changes *changes = &in->p->o.changes;
+        peer_preference message;
+        rq_err r = peer_preference_decode(body, &message);
+        if (r < 0 || message.from != in->remote->id || message.to != in->p->id)
+                return RQ_EPROTO;
+        if (changes->on_preference != NULL)
+                changes->on_preference(changes->arg, &message);
+        return RQ_OK;
+}
+
 static rq_err take_alarms(inbound *in, rq_bytes body, rq_bytes list) {
         const peers_changes *changes = &in->p->o.changes;
         raft_id from, to;
@@ -420,6 +431,7 @@ static bool is_report(uint16_t type) {
         case PEER_CLOCK:
         case PEER_HORIZON:
         case PEER_OBSTACLE:
+        case PEER_PREFERENCE:
         case PEER_REFUTED:
         case PEER_RELEASED:
         case PEER_SAFETY:
@@ -507,6 +519,8 @@ static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, 
                 return take_safety(in, body);
         if (header->type == PEER_HORIZON)
                 return take_horizon(in, body);
+        if (header->type == PEER_PREFERENCE)
+                return take_preference(in, body);
         if (header->type == PEER_ALARMS)
                 return take_alarms(in, body, payload);
         if (header->type == PEER_REMOVE || header->type == PEER_PROMOTE || header->type == PEER_DEMOTE)

@@ -135,7 +135,7 @@ static bool hold(struct lock_gate *g, const driver_forward *forward, uint64_t da
 
 bool lock_gate_on_forward(struct lock_gate *g, const driver_forward *forward, uint64_t *ret_database) {
         const uint64_t now_us = rq_clock_mono_us();
-        const bool is_replica = node_is_replica(g->node, forward->to);
+        const bool is_replica = node_lacks_vote(g->node, forward->to);
         const uint64_t database = is_replica ? database_of(forward) : NO_DATABASE,
                        until_us = waits_until_us(g, database, forward->to, &g->held, now_us);
         if (until_us > now_us && hold(g, forward, database, now_us)) {

@@ -49,7 +49,7 @@ static bool uses_gate(const node_context *node) {
 static bool tell_gateway(const node_context *node, raft_id from, rq_bytes word) {
         Rq__Turn body = RQ__TURN__INIT;
         body.member = from;
-        body.is_replica = uses_gate(node) && node_is_replica(node, from);
+        body.is_replica = uses_gate(node) && node_lacks_vote(node, from);
         return say_to_gateway(node, &body, word);
 }
 

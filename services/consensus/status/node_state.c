@@ -109,6 +109,8 @@ void node_state_send(struct node_state *s, ipc_link *link) {
         body.term = raft_term_of(r);
         const membership *members = node_members(s->node);
         body.members = members != NULL ? members->count : 0;
+        body.is_sole_voter = members != NULL && !members->joint && membership_full_voter_count(members) == 1 &&
+                             raft_is_voter(r);
         body.left_behind = (char *) (uintptr_t) admission_why_excluded(s->admission);
         const bool has_leader = raft_leader_of(r) != 0 && body.left_behind[0] == '\0';
         if (has_leader)

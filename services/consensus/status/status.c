@@ -34,6 +34,7 @@ struct status {
         const struct left_behind *left_behind;
         struct member_alarms *member_alarms;
         const struct old_copies *old_copies;
+        const struct priority *priority;
         struct probes *probes;
         const struct purge *purge;
         const struct requests *requests;
@@ -116,6 +117,9 @@ static json_t *member_object(const struct status *st, const member *m, const con
         const char *api_addr = self ? st->node->o.config.api_addr : known ? view.api_addr : "";
         if (api_addr[0] != '\0')
                 (void) json_object_set_new(o, "api_addr", json_string(api_addr));
+        const uint32_t priority = self ? st->node->o.config.priority : view.priority;
+        if (priority > 0 && m->voter && !m->witness)
+                (void) json_object_set_new(o, "priority", number(priority));
         const bool leads = raft_progress_of(r, id, &progress);
         const peer_lags lags = probes_lags(st->node, probe);
         for (uint32_t i = 0; i < lags.count; i++)
@@ -457,6 +461,15 @@ static json_t *backups_object(const struct status *st) {
         return o;
 }
 
+/* The voter that should lead instead of this node, and why it doesn't. */
+static json_t *preferred_object(const struct status *st, const preference_decision *d) {
+        json_t *o = json_pack("{s:s,s:s}", "id", node_member_name(st->node, d->voter.id), "reason",
+                              preference_reason(d));
+        if (d->verdict == PREFERENCE_SETTLING)
+                (void) json_object_set_new(o, "wait_s", number(d->wait_us / 1000000 + 1));
+        return o;
+}
+
 static json_t *raft_object(const struct status *st) {
         const raft *r = node_raft(st->node);
         const raft_trail *t = raft_trail_of(r);
@@ -497,6 +510,9 @@ static json_t *raft_object(const struct status *st) {
         (void) json_object_set_new(o, "peers", peers_object(st->node));
         if (st->backups->since_us != INT64_MIN)
                 (void) json_object_set_new(o, "backups", backups_object(st));
+        const preference_decision *preferred = priority_decision(st->priority);
+        if (preferred->verdict != PREFERENCE_NONE)
+                (void) json_object_set_new(o, "preferred_leader", preferred_object(st, preferred));
         if (enrollment_forming(st->enrollment) != NULL)
                 (void) json_object_set_new(o, "forming", json_string(forming_text(enrollment_forming(st->enrollment))));
         if (enrollment_joining(st->enrollment) != NULL && node_is_unformed(st->node))
@@ -681,7 +697,8 @@ rq_err status_init(struct status *st, node_context *node, const struct apart *ap
                    const struct divergence *divergence, const struct enrollment *enrollment, const struct feed *feed,
                    const struct late_node *late_node, const struct leader *leader,
                    const struct left_behind *left_behind, struct member_alarms *member_alarms,
-                   const struct old_copies *old_copies, struct probes *probes, const struct purge *purge,
+                   const struct old_copies *old_copies, const struct priority *priority, struct probes *probes,
+                   const struct purge *purge,
                    const struct requests *requests, const struct safety *safety, struct shipping *shipping,
                    const struct snapshot_receipt *snapshot_receipt, const struct snapshot_sends *snapshot_sends,
                    const struct source_check *source_check, const struct stages *stages,
@@ -699,6 +716,7 @@ rq_err status_init(struct status *st, node_context *node, const struct apart *ap
         st->left_behind = left_behind;
         st->member_alarms = member_alarms;
         st->old_copies = old_copies;
+        st->priority = priority;
         st->probes = probes;
         st->purge = purge;
         st->requests = requests;

@@ -12,6 +12,7 @@
 #include "compare/divergence.h"
 #include "compare/source_check.h"
 #include "context/part.h"
+#include "leadership/priority.h"
 #include "membership/late_node.h"
 #include "membership/left_behind.h"
 #include "membership/old_copies.h"
@@ -35,7 +36,8 @@ rq_err status_init(struct status *st, node_context *node, const struct apart *ap
                    const struct divergence *divergence, const struct enrollment *enrollment, const struct feed *feed,
                    const struct late_node *late_node, const struct leader *leader,
                    const struct left_behind *left_behind, struct member_alarms *member_alarms,
-                   const struct old_copies *old_copies, struct probes *probes, const struct purge *purge,
+                   const struct old_copies *old_copies, const struct priority *priority, struct probes *probes,
+                   const struct purge *purge,
                    const struct requests *requests, const struct safety *safety, struct shipping *shipping,
                    const struct snapshot_receipt *snapshot_receipt, const struct snapshot_sends *snapshot_sends,
                    const struct source_check *source_check, const struct stages *stages,

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "cluster/backend.h"
 #include "cluster/documents.h"
+#include "cluster/lock_pause.h"
 #include "cluster/queue.h"
 #include "consensus.pb-c.h"
 #include "hrana/streams.h"
@@ -68,6 +69,7 @@ static void drain_begin(gateway *gw) {
         http_server_close_connections(gw->http, true);
         rq_log_notice("This node is being drained: /readyz says 503, and new requests are refused in %d s",
                       DRAIN_NOTICE_MS / 1000);
+        lock_pause_report_drain(gw);
         drain_note(gw);
 }
 
@@ -104,10 +106,11 @@ void drain_note(gateway *gw) {
         ipc_link *link = ipc_connector_link(gw->consensus);
         Rq__Transfer transfer = RQ__TRANSFER__INIT;
         uint8_t packed[16];
-        if (!gw->drain.on || gw->node.role != ROLE_LEADER || gw->node.members == 1 || link == NULL ||
+        if (!gw->drain.on || gw->node.role != ROLE_LEADER || gw->node.is_sole_voter || link == NULL ||
             (gw->drain.offered_us != 0 && now_us - gw->drain.offered_us < OFFER_US))
                 return;
         gw->drain.offered_us = now_us;
+        transfer.for_drain = true;
         const size_t size = rq__transfer__pack(&transfer, packed);
         (void) ipc_link_send(link, IPC_TRANSFER, 0, rq_bytes_of(packed, size), (rq_bytes) {0}); /* seen by its effect */
 }
@@ -124,7 +127,7 @@ static void complete(exchange *ex) {
         const json_t *queues = json_object_get(documents_of(ex, DOCUMENT_OF_STORE), "queues");
         const json_int_t transactions = json_integer_value(json_object_get(queues, "transactions_open"));
         const uint32_t requests = drain_in_work(gw);
-        const bool leads = gw->node.role == ROLE_LEADER, alone = gw->node.members == 1,
+        const bool leads = gw->node.role == ROLE_LEADER, alone = gw->node.is_sole_voter,
                    done = gateway_is_drained(gw) && requests == 0 && transactions == 0 && (!leads || alone);
         const rq_err r = rq_buf_printf(
                 &document, "{\"draining\":%s,\"leader\":%s,\"requests\":%u,\"transactions\":%lld,\"drained\":%s}",

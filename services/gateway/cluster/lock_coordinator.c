@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "cluster/write_locks.h"
 #include "feature_levels.h"
-#include "state/gateway.h"
 
 /* The request id of probes. No request has this number, so consensus' reply is ignored. */
 #define PROBE_NUMBER UINT64_MAX
@@ -39,6 +39,8 @@ static void begin_next(lock_coordinator *c) {
         uint32_t index = 0;
         rq_assert(!c->is_reserved);
         rq_timer_cancel(&c->timer);
+        if (c->gw->locks->pause.is_on)
+                return;
         while (index < c->count && c->requests[index].member.is_replica && now_us < c->replicas_after_us)
                 index++;
         if (index == c->count) {
@@ -146,6 +148,11 @@ rq_err lock_coordinator_init(lock_coordinator *c, gateway *gw, uint64_t database
 }
 
 void lock_coordinator_done(lock_coordinator *c) { rq_timer_done(&c->timer); }
+
+void lock_coordinator_resume(lock_coordinator *c) {
+        if (!c->is_reserved)
+                begin_next(c);
+}
 
 void lock_coordinator_clear(lock_coordinator *c) {
         c->count = c->heard_count = 0;

@@ -56,6 +56,7 @@ void lock_coordinator_told(lock_coordinator *c, uint64_t number, uint32_t count,
 void lock_coordinator_gone(lock_coordinator *c, lock_member member);
 /* Called every LOCK_TICK_MS while the lock is in use. A member is silent after limit probes without a reply. */
 void lock_coordinator_tick(lock_coordinator *c, uint32_t limit);
+void lock_coordinator_resume(lock_coordinator *c); /* after lock_pause.h */
 void lock_coordinator_clear(lock_coordinator *c); /* this node doesn't lead any more */
 
 #endif

@@ -15,8 +15,7 @@ write_lock *write_locks_find(const gateway *gw, uint64_t database) {
         return database == DEFAULT_DATABASE ? &gw->locks->of_default : rq_table_get(&gw->locks->named, database);
 }
 
-/* The lock after this one, or the first one after NULL. NULL at the end. */
-static write_lock *next_lock(const gateway *gw, const write_lock *lock) {
+write_lock *write_locks_next(const gateway *gw, const write_lock *lock) {
         rq_list *node = lock != NULL ? lock->node.next : gw->locks->all.next;
         return node != &gw->locks->all ? RQ_LIST_ENTRY(node, write_lock, node) : NULL;
 }
@@ -72,7 +71,7 @@ bool writes_are_in_progress(const gateway *gw, uint64_t database) {
 static void look(void *arg) {
         gateway *gw = arg;
         gw->locks->owes_ready = false;
-        for (write_lock *lock = NULL; (lock = next_lock(gw, lock)) != NULL;)
+        for (write_lock *lock = NULL; (lock = write_locks_next(gw, lock)) != NULL;)
                 write_lock_report_ready(lock);
 }
 
@@ -100,7 +99,7 @@ void write_locks_start_ticking(gateway *gw) {
 }
 
 static void withdraw(gateway *gw) {
-        for (write_lock *lock = NULL; (lock = next_lock(gw, lock)) != NULL;)
+        for (write_lock *lock = NULL; (lock = write_locks_next(gw, lock)) != NULL;)
                 write_lock_withdraw(lock);
         write_locks_look_soon(gw);
 }
@@ -134,8 +133,8 @@ static bool waits_for_coordinator(const write_lock *lock) {
 static bool sweep(gateway *gw) {
         const uint64_t now_us = rq_clock_mono_us(), idle_since_us = now_us > IDLE_US ? now_us - IDLE_US : 0;
         bool needs_ticks = false;
-        for (write_lock *lock = next_lock(gw, NULL), *next; lock != NULL; lock = next) {
-                next = next_lock(gw, lock);
+        for (write_lock *lock = write_locks_next(gw, NULL), *next; lock != NULL; lock = next) {
+                next = write_locks_next(gw, lock);
                 if (lock->queue != NULL && commit_queue_sweep(lock->queue, idle_since_us) &&
                     lock->queue_used_us < idle_since_us)
                         lock->queue = commit_queue_free(lock->queue);
@@ -159,7 +158,7 @@ static void on_tick(void *arg) {
         gw->locks->ticking = false;
         if (gw->stopping)
                 return;
-        for (write_lock *lock = NULL; (lock = next_lock(gw, lock)) != NULL;) {
+        for (write_lock *lock = NULL; (lock = write_locks_next(gw, lock)) != NULL;) {
                 if (gw->node.feature_level >= SQL_RULES_0_4) { /* older gateways neither send probes nor reply */
                         lock_coordinator_tick(&lock->coordinator, silent_ticks(gw));
                         if (waits_for_coordinator(lock) && ++lock->coordinator_ticks > silent_ticks(gw))
@@ -192,7 +191,7 @@ static void take_notice(write_lock *lock, const Rq__Turn *notice, uint64_t reque
                 on_gone(lock, sender_of(notice));
         else if (request_id != 0)
                 lock_coordinator_told(&lock->coordinator, request_id, notice->told, notice->older);
-        else if (lock->state == LOCK_REQUESTED)
+        else if (lock->state == LOCK_REQUESTED && lock->gw->locks->term != 0)
                 write_lock_use_local(lock, LOCK_LOCAL_MS, false); /* the leader can't be reached */
 }
 
@@ -210,7 +209,7 @@ rq_err write_locks_on_frame(void *arg, ipc_link *link, const ipc_frame *frame) {
                 if ((lock = write_locks_find(gw, envelope.database)) != NULL)
                         lock_coordinator_write_waits(&lock->coordinator);
         } else if (envelope.member == 0 || frame->payload.size == 0) {
-                while ((lock = next_lock(gw, lock)) != NULL)
+                while ((lock = write_locks_next(gw, lock)) != NULL)
                         take_notice(lock, &envelope, frame->request_id);
         } else if (lock_message_read(frame->payload, &message) >= 0 &&
                    (lock = write_locks_find_or_add(gw, message.database)) != NULL) {
@@ -225,8 +224,9 @@ void write_locks_on_node_state(gateway *gw) {
         if (term == gw->locks->term || gw->stopping)
                 return;
         const bool had_leader = RQ_TAKE(gw->locks->term, term) != 0;
-        for (write_lock *lock = NULL; (lock = next_lock(gw, lock)) != NULL;)
+        for (write_lock *lock = NULL; (lock = write_locks_next(gw, lock)) != NULL;)
                 write_lock_on_new_term(lock, had_leader);
+        lock_pause_end(gw);
 }
 
 /* --- life ------------------------------------------------------------------------------- */
@@ -237,18 +237,20 @@ rq_err write_locks_init(gateway *gw) {
         rq_err r = add(&all->of_default, gw, DEFAULT_DATABASE);
         if (r >= 0)
                 r = rq_timer_init(&all->tick, gw->loop, on_tick, gw);
+        if (r >= 0)
+                r = lock_pause_init(gw);
         return r < 0 ? r : rq_task_init(&all->look, gw->loop, look, gw);
 }
 
 void write_locks_stop(gateway *gw) {
-        for (write_lock *lock = NULL; (lock = next_lock(gw, lock)) != NULL;)
+        for (write_lock *lock = NULL; (lock = write_locks_next(gw, lock)) != NULL;)
                 write_lock_stop(lock);
 }
 
 void write_locks_done(gateway *gw) {
         write_locks *all = gw->locks;
-        for (write_lock *lock = next_lock(gw, NULL), *next; lock != NULL; lock = next) {
-                next = next_lock(gw, lock);
+        for (write_lock *lock = write_locks_next(gw, NULL), *next; lock != NULL; lock = next) {
+                next = write_locks_next(gw, lock);
                 drop(lock);
         }
         all->owes_ready = false;
@@ -256,4 +258,5 @@ void write_locks_done(gateway *gw) {
         all->named = (rq_table) {0};
         rq_task_done(&all->look);
         rq_timer_done(&all->tick);
+        lock_pause_done(gw);
 }

@@ -11,6 +11,7 @@
 #define RQ_GATEWAY_WRITE_LOCKS_H
 
 #include "base/table.h"
+#include "cluster/lock_pause.h"
 #include "cluster/write_lock.h"
 
 typedef struct write_locks {
@@ -26,6 +27,7 @@ typedef struct write_locks {
         rq_timer tick;
         bool ticking;
         uint32_t store_ticks; /* ticks since the store was probed; 0: it has replied */
+        lock_pause pause;
 } write_locks;
 
 /* To be called when a write was sent. */
@@ -37,6 +39,8 @@ void write_locks_stop(gateway *gw); /* the gateway stops: nobody waits any more 
 
 write_lock *write_locks_find(const gateway *gw, uint64_t database);   /* NULL: nobody has used it lately */
 write_lock *write_locks_find_or_add(gateway *gw, uint64_t database); /* NULL: out of memory */
+/* The lock after this one, or the first one after NULL. NULL at the end. */
+write_lock *write_locks_next(const gateway *gw, const write_lock *lock);
 
 void write_locks_start_ticking(gateway *gw);
 bool write_locks_store_is_silent(const gateway *gw);

@@ -204,7 +204,8 @@ void writers_begin(exchange *ex) {
         write_lock *lock = may_be_concurrent(ex) ? write_locks_find_or_add(ex->gw, ex->params.database) : NULL;
         const insert_plan plan = lock != NULL ? plan_of(ex) : (insert_plan) {0};
         queue_member *m = member_of(lock, &op->interactive.id);
-        if (lock != NULL && m == NULL && !plan.changes_schema && !RQ_TAKE(op->was_admitted, true))
+        if (lock != NULL && m == NULL && !plan.changes_schema && !ex->gw->locks->pause.is_on &&
+            !RQ_TAKE(op->was_admitted, true))
                 m = admit(ex, lock);
         if (m != NULL && m->state != MEMBER_OVERTAKEN) {
                 if (op->writes && op->level == READ_NONE)

@@ -20,6 +20,7 @@
  *   core/lock_machine.c     the lock's states
  *   core/commit_queue.c     the members' states, floors and order
  *   lock_coordinator.c      the leader's part
+ *   lock_pause.c            waits for transactions before a planned change of the leader
  *   write_locks.c           all databases' locks, and silent processes */
 #ifndef RQ_GATEWAY_WRITERS_H
 #define RQ_GATEWAY_WRITERS_H

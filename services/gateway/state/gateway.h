@@ -53,6 +53,7 @@ enum {
 typedef struct node_view {
         bool known, ready;
         bool catching_up;             /* the node has yet to catch up before it becomes a voter */
+        bool is_sole_voter;           /* no other node could lead */
         node_role role;
         uint64_t term;
         uint32_t members;             /* the number of the cluster's members; 0: not known */

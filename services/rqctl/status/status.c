@@ -20,6 +20,7 @@ typedef struct view {
         rq_buf critical, warnings; /* what is wrong: a line each, and one with what to do */
         rq_buf silent;    /* likewise, nodes that don't answer. They come last: the others say what follows from it */
         rq_buf restarts;  /* nodes with settings that wait for a restart: a line each */
+        rq_buf priorities; /* of the voters, and why the preferred one does not lead */
         rq_buf told;      /* names of the cluster's alarms that were shown already, with a blank behind each */
         bool led;
         char version[64]; /* of the first node; "": none is known */
@@ -446,6 +447,8 @@ static void show(view *v) {
         if (!all)
                 text_put_shown(s->out, rq_bytes_text(v->writes), true);
         if (!all)
+                text_put_shown(s->out, rq_buf_bytes(&v->priorities), true);
+        if (!all)
                 text_put_shown(s->out, rq_buf_bytes(&v->disk.text), true);
         if (!all)
                 text_put_shown(s->out, rq_buf_bytes(&v->restarts), true);
@@ -469,6 +472,26 @@ static const json_value *ask_leader(control *c, const json_value *nodes, http_an
                 return responds && !is_from_another(status, n) ? status : NULL;
         }
         return NULL;
+}
+
+static void note_priorities(rq_buf *text, const json_value *leaders_view) {
+        const json_value *preferred = document_find(leaders_view, "store.raft.preferred_leader"),
+                         *id = json_member(preferred, "id"), *reason = json_member(preferred, "reason"),
+                         *wait = json_member(preferred, "wait_s");
+        for (const json_value *n = document_first(json_member(leaders_view, "store"), "nodes"); n != NULL; n = n->next)
+                if (json_member(n, "priority") != NULL)
+                        (void) rq_buf_printf(text, "%s%.*s has %.*s", text->size > 0 ? ", " : "Priorities: ",
+                                             TEXT_OF(json_member(n, "id")->text),
+                                             TEXT_OF(json_member(n, "priority")->text));
+        if (text->size > 0)
+                (void) rq_buf_append_text(text, ".\n");
+        if (id == NULL || reason == NULL)
+                return;
+        (void) rq_buf_printf(text, "Leadership has not returned to %.*s: %.*s", TEXT_OF(id->text),
+                             TEXT_OF(reason->text));
+        if (wait != NULL)
+                (void) rq_buf_printf(text, " (%.*s s left)", TEXT_OF(wait->text));
+        (void) rq_buf_append_text(text, ".\n");
 }
 
 /* Whether there is nothing to show, because the user may not see it or the node is in no cluster. Then it says so. */
@@ -521,6 +544,7 @@ static void look(control *c) {
         if (writes != NULL)
                 (void) snprintf(v.writes, sizeof v.writes, "Writes are %.*s.\n", (int) writes->text.size,
                                 (const char *) writes->text.data);
+        note_priorities(&v.priorities, leaders_view);
         for (const json_value *n = nodes != NULL ? nodes->first : NULL; n != NULL; n = n->next)
                 look_at_node(&v, n, leaders_view);
         (void) rq_buf_append_bytes(&v.critical, rq_buf_bytes(&v.silent));
@@ -533,6 +557,7 @@ static void look(control *c) {
         rq_buf_done(&v.warnings);
         rq_buf_done(&v.silent);
         rq_buf_done(&v.told);
+        rq_buf_done(&v.priorities);
         rq_buf_done(&v.restarts);
         rq_buf_done(&v.disk.text);
 }
