@@ -61,6 +61,13 @@ static void tell_witness(struct log_release *l, const membership *m, uint64_t no
         }
 }
 
+/* A read replica is told at most once in its contact interval, and only if the index or its connection is new. */
+static bool replica_is_due(const struct log_release *l, const peers_view *view, uint64_t now_us) {
+        const uint64_t period_us = view->contact_interval_us > TELL_US ? view->contact_interval_us : TELL_US,
+                       news_us = view->since_us > l->changed_us ? view->since_us : l->changed_us;
+        return now_us / period_us != l->told_us / period_us && now_us - news_us <= period_us + TELL_US;
+}
+
 static void step(void *arg) {
         struct log_release *l = arg;
         const uint64_t now_us = rq_clock_mono_us();
@@ -74,14 +81,20 @@ static void step(void *arg) {
         peer_released said = { .from = l->node->raft_id, .index = index_of_all(l->node, m) };
         if (said.index == 0 || said.index == UINT64_MAX)
                 return;
+        if (said.index != l->told) {
+                l->told = said.index;
+                l->changed_us = now_us;
+        }
         for (uint32_t i = 0; i < m->count; i++) {
                 peers_view view;
                 said.to = membership_raft_id(&m->members[i].disk_uuid);
                 if (said.to != l->node->raft_id && !m->members[i].witness &&
                     peers_view_of(l->node->peers, said.to, &view) && view.up &&
-                    view.protocol_minor >= PEER_MINOR_RELEASED)
+                    view.protocol_minor >= PEER_MINOR_RELEASED &&
+                    (m->members[i].voter || replica_is_due(l, &view, now_us)))
                         (void) peers_send_released(l->node->peers, &said);
         }
+        l->told_us = now_us;
 }
 
 rq_err log_release_init(struct log_release *l, node_context *node) {

@@ -18,6 +18,8 @@ struct log_release {
 
         raft_index heard;  /* the highest index that a leader has told */
         uint64_t next_us;  /* it tells again at this time */
+        raft_index told;   /* what it told last, when, and since when that is the index */
+        uint64_t told_us, changed_us;
         /* A witness is told what the full voters have, and nothing is kept for it. */
         uint64_t witness_us;     /* a leader tells it again at this time */
         raft_index witness_told;

@@ -86,7 +86,6 @@ static rq_err build(driver *d, const driver_options *options) {
         d->now_us = d->turn_us = d->no_leader_since_us = options->now_us;
         d->heartbeat_us = options->heartbeat_us;
         d->election_us = options->election_us;
-        d->wait_us = options->election_us * DRIVER_WAIT_ELECTIONS;
         d->recovered_last = d->fed = options->last_index;
         d->members_known = options->members_known;
         return build_raft(d, options);
@@ -145,6 +144,12 @@ rq_err driver_restored(driver *d) { return raft_restored(d->raft); }
 
 /* --- notes ------------------------------------------------------------------ */
 
+/* How long a request waits for a leader. A distant replica hears of a new one later than the voters do. */
+static uint64_t wait_us(const driver *d) {
+        return d->election_us * DRIVER_WAIT_ELECTIONS +
+               (raft_is_voter(d->raft) ? 0 : raft_round_trip_allowance_us(d->raft));
+}
+
 static rq_err check_admission(driver *d) {
         d->refusal[0] = '\0';
         if (d->stopping)
@@ -152,7 +157,7 @@ static rq_err check_admission(driver *d) {
         /* A write that this node's disk doesn't take will never be answered by its store. */
         if (d->has_failed || raft_storage_failed(d->raft))
                 return RQ_ENOTLEADER;
-        if (!d->has_leader && d->now_us - d->no_leader_since_us >= d->wait_us)
+        if (!d->has_leader && d->now_us - d->no_leader_since_us >= wait_us(d))
                 return RQ_ENOTLEADER;
         return RQ_OK;
 }
@@ -337,7 +342,7 @@ static void stage_waiting(driver *d) {
 static void ask_for_barrier(driver *d) {
         if (d->reads.fresh_count[READ_STRONG] == 0 || !d->has_leader)
                 return;
-        const proposal what = { .kind = RECORD_BARRIER, .barrier = true, .deadline_us = d->now_us + d->wait_us };
+        const proposal what = { .kind = RECORD_BARRIER, .barrier = true, .deadline_us = d->now_us + wait_us(d) };
         proposal *own;
         rq_err r = add_proposal(d, &what, &own);
         if (r < 0)
@@ -349,21 +354,27 @@ static void ask_for_barrier(driver *d) {
                 proposals_cancel(d->proposals, own);
 }
 
-/* The time from which proposals that were sent to the leader may be lost with its connection, since
- * nothing has come back for so long. UINT64_MAX: nothing is on its way, or something will be sent
- * anyway. */
+/* Whether the leader is sending entries that this node lacks. What it has forwarded may be among them. */
+static bool lags(const driver *d) { return raft_announcement_of(d->raft).commit > raft_trail_of(d->raft)->last; }
+
+/* The time from which proposals that were sent to the leader may be lost, since nothing has come back for so long. On
+ * an intact link only a refusal can get lost, which is rare, so a slow link is given all the time that it may need.
+ * UINT64_MAX: nothing is on its way, or something will be sent anyway. */
 static uint64_t doubt_us(const driver *d) {
         const raft_id leader = raft_leader_of(d->raft);
         if (leader == 0 || leader == d->id || proposals_next_waiting(d->proposals) != NULL)
                 return UINT64_MAX;
         const uint64_t sent_us = proposals_last_sent_us(d->proposals, raft_term_of(d->raft));
-        return sent_us == UINT64_MAX ? UINT64_MAX : later(sent_us, d->doubted_us) + d->election_us;
+        if (sent_us == UINT64_MAX || (!d->link_broke && lags(d)))
+                return UINT64_MAX;
+        const uint64_t transfer_us = d->link_broke ? 0 : proposals_bytes(d->proposals) * DRIVER_SLOW_BYTE_US;
+        return later(sent_us, d->doubted_us) + d->election_us + raft_round_trip_allowance_us(d->raft) + transfer_us;
 }
 
 /* Sends a barrier behind the proposals that were sent. When the barrier is in the log, a proposal
  * that isn't there before it was lost. */
 static void ask_for_lost(driver *d) {
-        const proposal what = { .kind = RECORD_BARRIER, .barrier = true, .deadline_us = d->now_us + d->wait_us };
+        const proposal what = { .kind = RECORD_BARRIER, .barrier = true, .deadline_us = d->now_us + wait_us(d) };
         proposal *own;
         if (doubt_us(d) > d->now_us || add_proposal(d, &what, &own) < 0)
                 return;
@@ -464,10 +475,14 @@ static void work_through_time(driver *d) {
                 give_up(d);
         if (proposals_next_waiting(d->proposals) != NULL)
                 proposals_limit_waiting(d->proposals,
-                                        d->now_us + d->wait_us * (driver_witness_leads(d) ? DRIVER_WITNESS_WAITS : 1));
+                                        d->now_us + wait_us(d) * (driver_witness_leads(d) ? DRIVER_WITNESS_WAITS : 1));
+        /* Another barrier would only queue after those that are on their way. */
+        if (proposals_deadline_us(d->proposals) <= d->now_us && d->has_leader && !d->link_broke &&
+            (lags(d) || proposals_bytes(d->proposals) > 0))
+                proposals_extend_barriers(d->proposals, raft_term_of(d->raft), d->now_us + wait_us(d));
         proposals_expire(d->proposals, d->now_us, &d->answers);
         settle_barriers(d);
-        if (!d->has_leader && d->now_us - d->no_leader_since_us >= d->wait_us)
+        if (!d->has_leader && d->now_us - d->no_leader_since_us >= wait_us(d))
                 reads_refuse_all(&d->reads, true, &d->answers, REASON_NO_LEADER, "there is no leader");
         reads_expire(&d->reads, d->now_us, &d->answers);
 }
@@ -510,7 +525,7 @@ uint64_t driver_deadline_us(const driver *d) {
         due_us = sooner(due_us, d->reads.deadline_us);
         if (reads_fresh_count(&d->reads) > 0)
                 due_us = sooner(due_us, d->has_leader ? later(d->read_after_us, d->turn_us + DRIVER_RETRY_US)
-                                                      : d->no_leader_since_us + d->wait_us);
+                                                      : d->no_leader_since_us + wait_us(d));
         if (proposals_next_waiting(d->proposals) != NULL && d->forward_after_us > d->turn_us)
                 due_us = sooner(due_us, d->forward_after_us);
         return sooner(due_us, later(doubt_us(d), d->turn_us + DRIVER_RETRY_US));

@@ -203,6 +203,8 @@ void driver_compacted(driver *d, raft_index index);
  * RQ_EFULL: it is as if the message was lost. */
 rq_err driver_receive(driver *d, const raft_message *message, rq_bytes records, uint64_t now_us);
 
+void driver_set_replica(driver *d, raft_id id, bool is_replica, uint64_t interval_us); /* see raft_set_replica() */
+
 /* The link of this member broke. refused: nobody listens at its address any more. */
 void driver_peer_down(driver *d, raft_id id, bool refused);
 

@@ -156,7 +156,13 @@ rq_err driver_receive(driver *d, const raft_message *message, rq_bytes records, 
         return driver_step(d, &(raft_event) { .type = RAFT_EV_MESSAGE, .message = { .message = message } }, 0);
 }
 
+void driver_set_replica(driver *d, raft_id id, bool is_replica, uint64_t interval_us) {
+        raft_set_replica(d->raft, id, is_replica, interval_us);
+}
+
 void driver_peer_down(driver *d, raft_id id, bool refused) {
+        if (id == raft_leader_of(d->raft))
+                d->link_broke = true;
         (void) driver_step(d, &(raft_event) { .type = RAFT_EV_PEER_DOWN, .peer = { .id = id, .refused = refused } }, 0);
 }
 
@@ -175,6 +181,7 @@ bool driver_next_message(driver *d, raft_message *ret_message) {
                         if (!raft_progress_of(d->raft, m->to, &progress))
                                 continue;
                         m->heartbeat.commit = driver_commit_for(d, m->heartbeat.commit, progress.match);
+                        m->heartbeat.announced = raft_commit_is_current(d->raft) ? raft_commit_of(d->raft) : 0;
                 }
                 *ret_message = *m;
                 return true;
@@ -227,6 +234,7 @@ bool driver_next_forward(driver *d, driver_forward *ret_forward) {
 
 void driver_forward_sent(driver *d, const driver_forward *forward) {
         proposals_sent(d->proposals, forward->seed, forward->term, d->now_us);
+        d->link_broke = false;
 }
 
 rq_err driver_forwarded(driver *d, const driver_forward *forward) {

@@ -14,6 +14,7 @@ enum {
         DRIVER_WINDOW_BYTES    = 8 * 1024 * 1024,
         DRIVER_WAIT_ELECTIONS  = 3,    /* how many election timeouts something waits for a leader */
         DRIVER_WITNESS_WAITS   = 10,   /* so many times longer while a witness leads: it completes the next leader */
+        DRIVER_SLOW_BYTE_US    = 250,  /* 32 kbit/s: a forward that takes longer is in doubt, even on an intact link */
         DRIVER_RETRY_US        = 1000, /* between two tries of something that failed for lack of memory */
         DRIVER_STAGED_MAX      = DRIVER_PENDING_COUNT_MAX + 3,
 };
@@ -51,12 +52,13 @@ struct driver {
 
         uint64_t now_us;
         uint64_t turn_us, wall_us; /* monotonic and wall clock of the last turn */
-        uint64_t heartbeat_us, election_us, wait_us;
+        uint64_t heartbeat_us, election_us;
         bool has_leader;
         uint64_t no_leader_since_us;
         uint64_t forward_after_us;  /* the leader has refused a forward: it isn't sent another one sooner */
         raft_term forward_term;     /* that holds while it leads this term */
         uint64_t doubted_us;        /* when we last asked what became of forwards */
+        bool link_broke;            /* to the leader, after the last forward was sent */
         uint64_t read_after_us;     /* no round is asked for sooner */
         raft_term read_term;        /* the term of the last round that was asked for */
         raft_index appliable;       /* how far appliable entries were worked through */

@@ -160,7 +160,7 @@ rq_err driver_step(driver *d, const raft_event *event, uint32_t runs) {
         raft_event now = *event;
         now.now_us = d->now_us;
         r = raft_step(d->raft, &now, &d->out);
-        rq_assert(raft_check(d->raft) == NULL);
+        rq_assert((d->out.configuration_changed ? raft_check(d->raft) : raft_check_step(d->raft)) == NULL);
         note_leader(d);
         if (r < 0)
                 return r;

@@ -374,6 +374,12 @@ void proposals_limit_waiting(proposals *p, uint64_t until_us) {
         }
 }
 
+void proposals_extend_barriers(proposals *p, raft_term term, uint64_t until_us) {
+        EACH_PROPOSAL(&p->lists[PROPOSAL_FLYING], node, next)
+                if (of(node)->barrier && of(node)->fence == term && of(node)->deadline_us < until_us)
+                        of(node)->deadline_us = until_us;
+}
+
 static void expire_one(proposals *p, proposal *which, uint64_t now_us, answers *out) {
         bool waits = which->state == PROPOSAL_WAITING;
         uint64_t until_us = which->deadline_us;

@@ -139,6 +139,9 @@ void proposals_refuse(proposals *p, uint64_t seed, raft_term term, answer_reason
 /* Proposals that wait since the last call may do so until this time. */
 void proposals_limit_waiting(proposals *p, uint64_t until_us);
 
+/* Barriers that were sent to the leader of this term don't expire before this time. */
+void proposals_extend_barriers(proposals *p, raft_term term, uint64_t until_us);
+
 /* Answers proposals whose deadline has passed before they are committed: as refused if nothing can
  * have happened, else as unknown. */
 void proposals_expire(proposals *p, uint64_t now_us, answers *out);

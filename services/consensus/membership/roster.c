@@ -60,10 +60,7 @@ raft_index roster_configuration_index(const node_context *node) {
 /* Whether this node has heard from a leader lately. It needs no other node then: what it doesn't
  * know of the members yet, its leader tells it. */
 static bool has_a_leader(const node_context *node) {
-        const raft *r = node_raft(node);
-        const uint64_t contact_us = raft_contact_us(r);
-        return raft_leader_of(r) != 0 && contact_us != 0 &&
-               rq_clock_mono_us() - contact_us < node->o.config.election_us;
+        return raft_hears_leader(node_raft(node), rq_clock_mono_us());
 }
 
 static bool is_configuration_committed(const node_context *node) {

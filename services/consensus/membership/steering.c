@@ -489,7 +489,8 @@ static bool promote(struct steering *s, const membership *now, const bool *alive
                 if (m->voter || m->stays || !alive[i] || !raft_progress_of(r, id, &progress))
                         continue;
                 const uint32_t before = catch_up_rounds(&s->catch_up, id);
-                if (!catch_up_look(&s->catch_up, id, progress.match, last, now_us, s->node->o.config.election_us)) {
+                if (!catch_up_look(&s->catch_up, id, progress.match, last, now_us,
+                                   s->node->o.config.election_us + progress.round_trip_us)) {
                         const uint32_t rounds = catch_up_rounds(&s->catch_up, id);
                         if (rounds != before && rounds > ROUNDS_WARN && rq_log_allowed(&s->limit, &more))
                                 rq_log_warning("Node \"%s\" doesn't catch up: it is no voter after %u rounds, each of "

@@ -33,7 +33,7 @@ static size_t raft_body_bytes(unsigned type) {
         case RAFT_MSG_VOTE_REPLY: return RAFT_HEAD_BYTES + 16;
         case RAFT_MSG_APPEND: return RAFT_HEAD_BYTES + 32;
         case RAFT_MSG_APPEND_REPLY: return RAFT_HEAD_BYTES + 32;
-        case RAFT_MSG_HEARTBEAT: return RAFT_HEAD_BYTES + 16;
+        case RAFT_MSG_HEARTBEAT: return RAFT_HEAD_BYTES + 32; /* or PEER_SHORT_HEARTBEAT_BYTES */
         case RAFT_MSG_HEARTBEAT_REPLY: return RAFT_HEAD_BYTES + 16;
         case RAFT_MSG_TIMEOUT_NOW: return RAFT_HEAD_BYTES;
         case RAFT_MSG_READ: return RAFT_HEAD_BYTES + 16;
@@ -272,6 +272,19 @@ static void encode_read(const raft_message *m, uint8_t *p) {
         rq_put_u64(p + 16, m->read_reply.index);
 }
 
+/* Returns the size of the body, which is the short one if the rest is zero. */
+static size_t encode_heartbeat(const raft_message *m, uint8_t *p) {
+        const uint64_t round_trip_us = m->heartbeat.round_trip_us,
+                       interval_ms = (m->heartbeat.interval_us + 999) / 1000;
+        rq_put_u64(p, m->heartbeat.commit);
+        rq_put_u64(p + 8, m->heartbeat.round);
+        rq_put_u64(p + 16, m->heartbeat.announced);
+        rq_put_u32(p + 24, round_trip_us < UINT32_MAX ? (uint32_t) round_trip_us : UINT32_MAX);
+        rq_put_u32(p + 28, (interval_ms < INT32_MAX ? (uint32_t) interval_ms : INT32_MAX) << 1 | m->heartbeat.no_reply);
+        return (rq_get_u64(p + 16) | rq_get_u64(p + 24)) == 0 ? PEER_SHORT_HEARTBEAT_BYTES
+                                                              : raft_body_bytes(RAFT_MSG_HEARTBEAT);
+}
+
 size_t peer_raft_encode(const raft_message *m, uint8_t out[static PEER_RAFT_BYTES_MAX]) {
         uint8_t *p = out + RAFT_HEAD_BYTES;
         put_head(out, m->from, m->to, m->term);
@@ -280,10 +293,7 @@ size_t peer_raft_encode(const raft_message *m, uint8_t out[static PEER_RAFT_BYTE
         case RAFT_MSG_VOTE_REPLY: encode_vote(m, p); break;
         case RAFT_MSG_APPEND:
         case RAFT_MSG_APPEND_REPLY: encode_append(m, p); break;
-        case RAFT_MSG_HEARTBEAT:
-                rq_put_u64(p, m->heartbeat.commit);
-                rq_put_u64(p + 8, m->heartbeat.round);
-                break;
+        case RAFT_MSG_HEARTBEAT: return encode_heartbeat(m, p);
         case RAFT_MSG_HEARTBEAT_REPLY:
                 rq_put_u64(p, m->heartbeat_reply.round);
                 rq_put_u64(p + 8, m->heartbeat_reply.index);
@@ -358,13 +368,26 @@ static rq_err decode_read(raft_message *m, const uint8_t *p) {
         return get_flags(p, FLAG_0, &m->read_reply.refused, NULL);
 }
 
+static rq_err decode_heartbeat(raft_message *m, const uint8_t *p, bool is_short) {
+        m->heartbeat.commit = rq_get_u64(p);
+        m->heartbeat.round = rq_get_u64(p + 8);
+        if (is_short)
+                return RQ_OK;
+        m->heartbeat.announced = rq_get_u64(p + 16);
+        m->heartbeat.round_trip_us = rq_get_u32(p + 24);
+        m->heartbeat.interval_us = (uint64_t) (rq_get_u32(p + 28) >> 1) * 1000;
+        m->heartbeat.no_reply = (rq_get_u32(p + 28) & 1) != 0;
+        return (rq_get_u64(p + 16) | rq_get_u64(p + 24)) != 0 ? RQ_OK : RQ_EPROTO;
+}
+
 rq_err peer_raft_decode(uint16_t type, rq_bytes body, raft_message *ret_message) {
         raft_message m = {0};
         rq_err r = RQ_OK;
         if (type < PEER_RAFT_FIRST || type > PEER_RAFT_LAST)
                 return RQ_EPROTO;
         const size_t size = raft_body_bytes((unsigned) type - PEER_RAFT_FIRST);
-        if (size == 0 || body.size != size)
+        const bool is_short = type == peer_raft_type(RAFT_MSG_HEARTBEAT) && body.size == PEER_SHORT_HEARTBEAT_BYTES;
+        if (size == 0 || (body.size != size && !is_short))
                 return RQ_EPROTO;
         m.type = (raft_message_type) (type - PEER_RAFT_FIRST);
         m.from = rq_get_u64(body.data);
@@ -376,10 +399,7 @@ rq_err peer_raft_decode(uint16_t type, rq_bytes body, raft_message *ret_message)
         case RAFT_MSG_VOTE_REPLY: r = decode_vote(&m, p); break;
         case RAFT_MSG_APPEND:
         case RAFT_MSG_APPEND_REPLY: r = decode_append(&m, p); break;
-        case RAFT_MSG_HEARTBEAT:
-                m.heartbeat.commit = rq_get_u64(p);
-                m.heartbeat.round = rq_get_u64(p + 8);
-                break;
+        case RAFT_MSG_HEARTBEAT: r = decode_heartbeat(&m, p, is_short); break;
         case RAFT_MSG_HEARTBEAT_REPLY:
                 m.heartbeat_reply.round = rq_get_u64(p);
                 m.heartbeat_reply.index = rq_get_u64(p + 8);

@@ -16,6 +16,7 @@ enum {
         PEER_HELLO_BYTES_MAX  = 1024, /* for a newer build's HELLO, too, whose rest is ignored */
         PEER_FOUND_BYTES      = 8,
         PEER_RAFT_BYTES_MAX   = 64,
+        PEER_SHORT_HEARTBEAT_BYTES = 40, /* the part of the body that minors below PEER_MINOR_PACE know */
         PEER_FORWARD_BYTES    = 48,
         PEER_REFUSED_BYTES    = 40,
         PEER_JOIN_BYTES       = 8,

@@ -41,6 +41,7 @@ enum {
         PEER_MINOR_DEMOTE           = 9,
         PEER_MINOR_WITNESS_CLOCK    = 9, /* an older node would trust it like a full node's */
         PEER_MINOR_PREFERENCES      = 10, /* HELLO has a priority and a contact interval */
+        PEER_MINOR_PACE             = 10, /* the long form of HEARTBEAT */
 };
 
 #endif

@@ -429,7 +429,10 @@ static rq_err send_frame(peers *p, raft_id to, peer_class class, uint16_t type, 
 
 rq_err peers_send(peers *p, const raft_message *message) {
         uint8_t body[PEER_RAFT_BYTES_MAX];
-        const size_t size = peer_raft_encode(message, body);
+        size_t size = peer_raft_encode(message, body);
+        const remote *r = message->type == RAFT_MSG_HEARTBEAT ? peers_member(p, message->to) : NULL;
+        if (r != NULL && r->protocol_minor < PEER_MINOR_PACE)
+                size = PEER_SHORT_HEARTBEAT_BYTES;
         return send_frame(p, message->to, PEER_CONTROL, peer_raft_type(message->type), rq_bytes_of(body, size), NULL,
                           0);
 }

@@ -196,6 +196,10 @@ bool raft_next_append(const raft *r, raft_id to, raft_message *ret_message, uint
 /* It is on its way with so many entries. */
 void raft_append_sent(raft *r, raft_id to, uint32_t count, uint64_t bytes, uint64_t now_us);
 
+/* A learner that is to stay one needs less contact (raft_pace.c). interval_us: the time that it wants between idle
+ * heartbeats; 0: the usual. The leader forgets this when the link breaks, so say it with each reply. */
+void raft_set_replica(raft *r, raft_id id, bool is_replica, uint64_t interval_us);
+
 /* Room for runs that one step may need; below it the driver gives more. An append
  * needs one for each term that begins in it, beside these. */
 enum { RAFT_RUNS_PER_STEP = 2 };
@@ -220,7 +224,10 @@ typedef enum raft_progress_state { RAFT_PROBE, RAFT_STREAM, RAFT_SNAPSHOT } raft
 typedef struct raft_progress_view {
         raft_progress_state state;
         raft_index match, next;
-        uint64_t contact_us;       /* when it was last heard in this term; 0: never */
+        /* Since when it is silent in this term; 0: it was never heard. A learner isn't silent until its next reply is
+         * due, so one limit fits all members, whatever their pace and distance. */
+        uint64_t contact_us;
+        uint64_t round_trip_us;    /* of heartbeats, with all queues on the way; 0: not measured yet */
         uint64_t since_us;         /* since when this node leads it */
         uint32_t in_flight_messages;
         uint64_t in_flight_bytes;
@@ -237,6 +244,16 @@ bool raft_commit_is_known(const raft *r);
 /* How old the commit index may be: a leader: since the sending of the last round that
  * a majority has confirmed; a follower: since it was told by its leader. 0: never in this term. */
 uint64_t raft_contact_us(const raft *r);
+/* Whether that is recent, by the election timeout and a learner's pace. */
+bool raft_hears_leader(const raft *r, uint64_t now_us);
+/* What a follower adds to a timeout for a response of its leader. */
+uint64_t raft_round_trip_allowance_us(const raft *r);
+
+/* All that a leader knew to be committed when it sent its last heartbeat, and when that arrived. This node may lack
+ * those entries. On a leader: its commit index and raft_contact_us(). at_us 0: no leader has said so in this run. */
+typedef struct raft_announcement { raft_index commit; uint64_t at_us; } raft_announcement;
+raft_announcement raft_announcement_of(const raft *r);
+
 bool raft_storage_failed(const raft *r);
 bool raft_transfer_is_under_way(const raft *r);
 

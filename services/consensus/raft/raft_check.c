@@ -22,8 +22,6 @@ static const char *check_trail(const raft_trail *t) {
 
 static const char *check_history(const raft *r) {
         for (uint32_t i = 0; i < r->history_count; i++) {
-                if (!raft_members_are_valid(&r->history[i].configuration))
-                        return "a configuration that isn't one";
                 if (r->history[i].index > r->trail.last)
                         return "a configuration behind the end of the log";
                 if (i > 0 && r->history[i].index <= r->history[i - 1].index)
@@ -31,6 +29,13 @@ static const char *check_history(const raft *r) {
                 if (i > 0 && r->history[i].index <= r->commit && i + 1 < r->history_count)
                         return "a configuration is kept that can't be rolled back to";
         }
+        return NULL;
+}
+
+static const char *check_members(const raft *r) {
+        for (uint32_t i = 0; i < r->history_count; i++)
+                if (!raft_members_are_valid(&r->history[i].configuration))
+                        return "a configuration that isn't one";
         const raft_configuration *c = raft_configuration_in_use(r);
         uint32_t others = 0, peers = 0;
         for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
@@ -112,7 +117,7 @@ static const char *check_log(const raft *r) {
         return NULL;
 }
 
-const char *raft_check(const raft *r) {
+const char *raft_check_step(const raft *r) {
         const char *broken = check_trail(&r->trail);
         if (broken == NULL)
                 broken = check_log(r);
@@ -126,4 +131,9 @@ const char *raft_check(const raft *r) {
         if (broken == NULL && (!rounds_fit || r->asked_round > r->round))
                 broken = "a read has a round that nobody can answer";
         return broken;
+}
+
+const char *raft_check(const raft *r) {
+        const char *broken = check_members(r);
+        return broken != NULL ? broken : raft_check_step(r);
 }

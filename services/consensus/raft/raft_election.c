@@ -41,8 +41,10 @@ void raft_follow(raft *r, raft_term term, raft_id leader) {
         if (r->role == RAFT_FOLLOWER && term == r->term && leader == r->leader)
                 return;
         raft_read_fail(r);
-        if (r->role == RAFT_LEADER)
+        if (r->role == RAFT_LEADER) {
+                r->announced = raft_announcement_of(r);
                 raft_draw_election_timeout(r);
+        }
         if (term > r->term)
                 enter_term(r, term);
         r->role = RAFT_FOLLOWER;

@@ -171,6 +171,14 @@ void raft_on_heartbeat(raft *r, const raft_message *m) {
         if (m->term >= r->term) {
                 hear_leader(r, m);
                 learn_commit(r, m->heartbeat.commit);
+                if (m->heartbeat.announced != 0)
+                        r->announced = (raft_announcement) { raft_max(r->announced.commit, m->heartbeat.announced),
+                                                             r->now_us };
+                if (m->heartbeat.round_trip_us != 0)
+                        r->leader_round_trip_us = m->heartbeat.round_trip_us;
+                r->leader_interval_us = m->heartbeat.interval_us;
+                if (m->heartbeat.no_reply)
+                        return;
         }
         raft_message *reply = raft_send(r, RAFT_MSG_HEARTBEAT_REPLY, m->from);
         reply->heartbeat_reply.round = m->heartbeat.round;

@@ -13,11 +13,17 @@ const raft_configuration *raft_configuration_in_use(const raft *r) {
         return r->history_count == 0 ? NULL : &r->history[r->history_count - 1].configuration;
 }
 
+/* The slot of this id in r->places, or the free one that it would take. */
+static uint32_t slot_of(const raft *r, raft_id id) {
+        uint32_t slot = (uint32_t) (id % RAFT_PLACES);
+        while (r->places[slot] != 0 && r->peers[r->places[slot] - 1].id != id)
+                slot = (slot + 1) % RAFT_PLACES;
+        return slot;
+}
+
 raft_peer *raft_peer_of(raft *r, raft_id id) {
-        for (uint32_t i = 0; id != 0 && i < RAFT_MEMBERS_MAX; i++)
-                if (r->peers[i].id == id)
-                        return &r->peers[i];
-        return NULL;
+        const uint16_t place = r->places[slot_of(r, id)];
+        return place == 0 ? NULL : &r->peers[place - 1];
 }
 
 static raft_peer *free_place(raft *r) {
@@ -30,18 +36,26 @@ static raft_peer *free_place(raft *r) {
 
 static void follow_configuration(raft *r) {
         const raft_configuration *c = raft_configuration_in_use(r);
+        memset(r->places, 0, sizeof r->places);
         for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
                 raft_peer *p = &r->peers[i];
                 if (p->id != 0 && (c == NULL || raft_members_find(c, p->id) == NULL))
                         *p = (raft_peer) { .flights = p->flights };
+                if (p->id != 0)
+                        r->places[slot_of(r, p->id)] = (uint16_t) (i + 1);
         }
         for (uint32_t i = 0; c != NULL && i < c->count; i++) {
-                raft_id id = c->members[i].id;
-                if (id == r->o.id || raft_peer_of(r, id) != NULL)
+                const raft_member *member = &c->members[i];
+                if (member->id == r->o.id)
                         continue;
-                raft_peer *p = free_place(r);
-                p->id = id;
-                raft_progress_begin(r, p);
+                raft_peer *p = raft_peer_of(r, member->id);
+                if (p == NULL) {
+                        p = free_place(r);
+                        r->places[slot_of(r, member->id)] = (uint16_t) (p - r->peers + 1);
+                        p->id = member->id;
+                        raft_progress_begin(r, p);
+                }
+                p->votes = member->voter || member->outgoing;
         }
         if (r->out != NULL)
                 r->out->configuration_changed = true;
@@ -121,13 +135,11 @@ uint64_t raft_majority(const raft *r, raft_measure measure, uint64_t own) {
         if (c == NULL)
                 return 0;
         for (uint32_t i = 0; i < c->count; i++) {
-                if (c->members[i].id == r->o.id) {
+                const raft_member *member = &c->members[i];
+                if (member->id == r->o.id)
                         values[i] = own;
-                        continue;
-                }
-                for (uint32_t j = 0; j < RAFT_MEMBERS_MAX; j++)
-                        if (r->peers[j].id == c->members[i].id)
-                                values[i] = measured(r, &r->peers[j], measure);
+                else if (member->voter || member->outgoing)
+                        values[i] = measured(r, raft_peer_of((raft *) (uintptr_t) r, member->id), measure);
         }
         return raft_quorum_reached_in(c, values);
 }

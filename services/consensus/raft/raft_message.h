@@ -53,6 +53,11 @@ typedef struct raft_message {
                 struct {
                         raft_index commit; /* the leader's; the receiver takes no more of it than is proven to match */
                         uint64_t round;        /* ReadIndex and check-quorum */
+                        /* Leaders up to 0.6 send none of the following, and such members get none. */
+                        raft_index announced;  /* all that is committed, whatever the receiver may apply; 0: unknown */
+                        uint64_t round_trip_us; /* to the receiver; 0: not measured yet */
+                        uint64_t interval_us;  /* until the next heartbeat, at most; 0: the usual */
+                        bool no_reply;
                 } heartbeat;
                 struct {
                         uint64_t round;

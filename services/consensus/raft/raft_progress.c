@@ -2,7 +2,10 @@
  * append at a time until it is known where the logs meet. Stream: appends follow
  * each other within a window, next is ahead of match. Snapshot: what the member
  * needs was dropped from the log. Always next > match. Source: etcd's progress;
- * thesis 10.2.1 for pipelining, 5.3 (end) for the fast back-up. */
+ * thesis 10.2.1 for pipelining, 5.3 (end) for the fast back-up.
+ *
+ * Entries are sent again only after the member has rejected an append. No timeout can tell a loss from a slow link, so
+ * a leader in doubt sends an empty append after all others. The member accepts it if they have arrived. */
 #include <assert.h>
 
 #include "raft/raft_state.h"
@@ -10,7 +13,7 @@
 static void forget_flights(raft_peer *p) {
         p->flight_first = p->flight_count = 0;
         p->flight_bytes = 0;
-        p->probe_sent = false;
+        p->probe_sent = p->probe_repeated = p->probe_empty = p->stalled = false;
         p->probe_last = 0;
         p->probe_bytes = 0;
 }
@@ -45,6 +48,9 @@ static void probe_from(raft *r, raft_peer *p, raft_index next) {
         raft_progress_check_base(r, p);
 }
 
+/* The entry that the next append follows. A repeated probe follows the entries of the first one. */
+static raft_index last_sent(const raft_peer *p) { return raft_max(p->next - 1, p->probe_last); }
+
 /* A new leader, or a new member. */
 void raft_progress_begin(raft *r, raft_peer *p) {
         p->match = 0;
@@ -52,7 +58,8 @@ void raft_progress_begin(raft *r, raft_peer *p) {
         p->since_us = r->now_us;
         p->contact_us = 0;
         p->round_confirmed = p->round_sent_us = 0;
-        p->read_ticket = p->read_round = 0;
+        p->oldest = p->newest = (raft_question) {0};
+        p->pace = (raft_pace) {0};
         probe_from(r, p, r->trail.last + 1);
 }
 
@@ -64,10 +71,13 @@ void raft_progress_check_base(raft *r, raft_peer *p) {
 }
 
 void raft_progress_link_lost(raft *r, raft_peer *p) {
-        if (p->state == RAFT_STREAM)
-                probe_from(r, p, p->match + 1);
-        else
-                forget_flights(p);
+        raft_pace_reset(p);
+        if (p->state == RAFT_SNAPSHOT)
+                return;
+        /* Only one of its connections may have broken, and what was on its way may have arrived. */
+        const raft_index next = last_sent(p) + 1;
+        probe_from(r, p, next);
+        p->probe_empty = next > p->match + 1;
 }
 
 void raft_progress_snapshot_done(raft *r, raft_peer *p, raft_index index) {
@@ -76,7 +86,7 @@ void raft_progress_snapshot_done(raft *r, raft_peer *p, raft_index index) {
                 probe_from(r, p, index + 1);
 }
 
-void raft_progress_acknowledged(raft *r, raft_peer *p, raft_index index) {
+static void advance_match(raft *r, raft_peer *p, raft_index index) {
         if (index > p->match) {
                 p->match = index;
                 p->progress_us = r->now_us;
@@ -88,38 +98,45 @@ void raft_progress_acknowledged(raft *r, raft_peer *p, raft_index index) {
         }
         if (p->state == RAFT_SNAPSHOT && p->match >= r->trail.base_index)
                 probe_from(r, p, p->match + 1);
-        if (p->state == RAFT_PROBE && index + 1 >= p->next)
-                stream(r, p);
         p->next = raft_max(p->next, p->match + 1);
+}
+
+void raft_progress_acknowledged(raft *r, raft_peer *p, raft_index index) {
+        const bool fits = index + 1 >= p->next;
+        advance_match(r, p, index);
+        if (p->state == RAFT_PROBE && (fits || index + 1 >= p->next))
+                stream(r, p);
 }
 
 /* A rejection may be old, doubled, or of an append that has been overtaken: it is
  * believed only above match, and of a probe only if it answers the last one. */
 void raft_progress_rejected(raft *r, raft_peer *p, const raft_message *m) {
         raft_index index = m->append_reply.index;
-        if (index <= p->match || index >= p->next)
+        if (index <= p->match || index > last_sent(p))
                 return;
         if (p->state == RAFT_STREAM) {
                 probe_from(r, p, p->match + 1); /* one of the stream was lost */
                 return;
         }
-        if (p->state != RAFT_PROBE || !p->probe_sent || index + 1 != p->next)
+        const bool is_last = index + 1 == p->next || (p->probe_repeated && index == p->probe_last);
+        if (p->state != RAFT_PROBE || !p->probe_sent || !is_last)
                 return;
         raft_index hint = raft_min(m->append_reply.hint_index, index - 1);
         probe_from(r, p, raft_trail_fit(&r->trail, hint, m->append_reply.hint_term) + 1);
 }
 
 void raft_progress_heard(raft *r, raft_peer *p, raft_index index) {
-        if (index > 0)
+        /* Only its own reply ends a probe: by then all rejections of earlier appends have arrived. */
+        if (p->state == RAFT_PROBE && p->probe_sent)
+                advance_match(r, p, index);
+        else if (index > 0)
                 raft_progress_acknowledged(r, p, index);
-        /* It answers, and has less than was sent, and nothing has moved for a while:
-         * something was lost. What isn't is merely sent twice. */
-        if (p->state == RAFT_STREAM && p->next > p->match + 1 && r->now_us - p->progress_us >= r->o.election_us / 2)
-                probe_from(r, p, p->match + 1);
+        p->stalled = p->state == RAFT_STREAM && p->next > p->match + 1 &&
+                     r->now_us >= p->progress_us + r->o.election_us / 2 + 2 * p->pace.round_trip_us;
 }
 
 static bool probe_is_due(const raft *r, const raft_peer *p) {
-        return !p->probe_sent || r->now_us >= p->progress_us + 2 * r->o.heartbeat_us;
+        return !p->probe_sent || r->now_us >= p->progress_us + 2 * (r->o.heartbeat_us + p->pace.round_trip_us);
 }
 
 static bool commit_is_due(const raft *r, const raft_peer *p) {
@@ -146,11 +163,13 @@ bool raft_next_append(const raft *r, raft_id to, raft_message *ret_message, uint
         if (p->state == RAFT_PROBE) {
                 if (!probe_is_due(r, p))
                         return false;
+                if (p->probe_sent || p->probe_empty)
+                        waiting = 0;
         } else {
                 const raft_index last = raft_witness_last(r, p);
                 bool room = has_window(r, p);
                 waiting = room && last >= p->next ? last + 1 - p->next : 0;
-                if (waiting == 0 && !commit_is_due(r, p))
+                if (waiting == 0 && !commit_is_due(r, p) && !p->stalled)
                         return false;
                 if (p->flight_count > 0 && room && bytes_max > window_bytes(r, p) - p->flight_bytes)
                         bytes_max = window_bytes(r, p) - p->flight_bytes;
@@ -158,7 +177,7 @@ bool raft_next_append(const raft *r, raft_id to, raft_message *ret_message, uint
         *ret_message = (raft_message) {
                 .type = RAFT_MSG_APPEND, .from = r->o.id, .to = to, .term = r->term,
                 .append = {
-                        .previous_index = p->next - 1, .previous_term = raft_trail_term_at(&r->trail, p->next - 1),
+                        .previous_index = last_sent(p), .previous_term = raft_trail_term_at(&r->trail, last_sent(p)),
                         .commit = r->commit,
                 },
         };
@@ -174,17 +193,20 @@ void raft_append_sent(raft *r, raft_id to, uint32_t count, uint64_t bytes, uint6
         assert(p->next + count <= r->trail.last + 1);
         p->commit_sent = raft_min(r->commit, p->next - 1 + count);
         if (p->state == RAFT_PROBE) {
+                if (count > 0) {
+                        p->probe_last = p->next - 1 + count;
+                        p->probe_bytes = bytes;
+                }
+                p->probe_repeated = p->probe_sent;
                 p->probe_sent = true;
-                p->probe_last = count == 0 ? 0 : p->next - 1 + count;
-                p->probe_bytes = bytes;
                 p->progress_us = now_us;
                 return;
         }
-        if (count == 0)
-                return;
-        if (p->flight_count == 0)
+        if (p->stalled || p->flight_count == 0)
                 p->progress_us = now_us;
-        add_flight(r, p, p->next - 1 + count, bytes);
+        p->stalled = false;
+        if (count > 0)
+                add_flight(r, p, p->next - 1 + count, bytes);
 }
 
 bool raft_progress_of(const raft *r, raft_id id, raft_progress_view *ret_view) {
@@ -192,8 +214,8 @@ bool raft_progress_of(const raft *r, raft_id id, raft_progress_view *ret_view) {
         if (r->role != RAFT_LEADER || p == NULL)
                 return false;
         *ret_view = (raft_progress_view) {
-                .state = p->state, .match = p->match, .next = p->next, .contact_us = p->contact_us,
-                .since_us = p->since_us,
+                .state = p->state, .match = p->match, .next = p->next, .contact_us = raft_pace_contact_us(r, p),
+                .round_trip_us = p->pace.round_trip_us, .since_us = p->since_us,
                 .in_flight_messages = p->state == RAFT_PROBE ? (p->probe_sent ? 1 : 0) : p->flight_count,
                 .in_flight_bytes = p->state == RAFT_PROBE ? p->probe_bytes : p->flight_bytes,
         };

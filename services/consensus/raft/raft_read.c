@@ -1,12 +1,17 @@
 /* ReadIndex (thesis 6.4): rounds are numbered by the core, never by a client's
  * id, so that an acknowledgement can't be counted for a later attempt. A reader
  * gets a ticket: the number of a round that begins after it came. At most one
- * round for reads is on its way; who comes meanwhile shares the next one. A
- * follower does likewise with its questions to the leader. */
+ * round for reads is on its way; who comes meanwhile shares the next one.
+ *
+ * A follower's tickets are the numbers of its questions to the leader. A reply answers all questions up to its own,
+ * however late it comes. A nearby follower has one question on its way. A distant one spreads several over the round
+ * trip, so that a read doesn't first wait for the reply to an earlier one. */
 #include <assert.h>
 
 #include "raft/raft_members.h"
 #include "raft/raft_state.h"
+
+enum { QUESTIONS_MAX = 8 }; /* on their way, apart from those that follow a timeout */
 
 static uint64_t confirmed_round(const raft *r) { return raft_majority(r, RAFT_MEASURE_ROUND, r->round); }
 
@@ -18,9 +23,7 @@ void raft_round_begin(raft *r, bool learners_too) {
                 const raft_member *member = &c->members[i];
                 if (member->id == r->o.id || !(learners_too || member->voter || member->outgoing))
                         continue;
-                raft_message *m = raft_send(r, RAFT_MSG_HEARTBEAT, member->id);
-                m->heartbeat.commit = r->commit;
-                m->heartbeat.round = r->round;
+                raft_pace_send_heartbeat(r, raft_peer_of(r, member->id));
         }
         if (learners_too)
                 r->heartbeat_deadline_us = r->now_us + r->o.heartbeat_us;
@@ -48,13 +51,32 @@ static uint64_t take_ticket(raft *r) {
         return r->ticket;
 }
 
-static void ask_leader(raft *r, bool weak) {
+static void ask_leader(raft *r) {
         raft_message *m = raft_send(r, RAFT_MSG_READ, r->leader);
-        r->asked_round = ++r->round;
+        r->round++;
+        if (r->asked_round == 0)
+                r->asked_first = r->round;
+        r->asked_round = r->round;
         r->asked_us = r->now_us;
         r->ticket = raft_max(r->ticket, r->round);
-        m->read.weak = weak;
+        m->read.weak = r->linearizable_ticket <= r->answered;
         m->read.round = r->asked_round;
+}
+
+uint64_t raft_read_deadline_us(const raft *r) {
+        if (r->asked_round == 0)
+                return UINT64_MAX;
+        const uint64_t gap_us = r->leader_round_trip_us / QUESTIONS_MAX;
+        const bool is_distant = gap_us >= r->o.heartbeat_us / 20;
+        if (r->ticket > r->round && is_distant && r->asked_round - r->asked_first + 1 < QUESTIONS_MAX)
+                return r->asked_us + gap_us;
+        return r->asked_us + r->o.election_us + raft_round_trip_allowance_us(r); /* a question or a reply was lost */
+}
+
+void raft_read_continue(raft *r) {
+        if (r->asked_round == 0 ? r->role == RAFT_FOLLOWER && r->ticket > r->round
+                                : r->now_us >= raft_read_deadline_us(r))
+                ask_leader(r);
 }
 
 static void give_ticket(raft *r, uint64_t ticket) {
@@ -74,25 +96,25 @@ rq_err raft_read(raft *r, bool weak) {
                         give_ticket(r, take_ticket(r));
                 return RQ_OK;
         }
-        if (r->asked_round == 0) {
-                ask_leader(r, weak);
-        } else {
-                r->next_weak = weak && (r->ticket <= r->round || r->next_weak);
-                r->ticket = r->round + 1;
-        }
-        give_ticket(r, r->ticket);
+        give_ticket(r, take_ticket(r));
+        if (!weak)
+                r->linearizable_ticket = r->ticket;
+        raft_read_continue(r);
         return RQ_OK;
 }
 
 static void answer_members(raft *r, uint64_t confirmed) {
         for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
                 raft_peer *p = &r->peers[i];
-                if (p->id == 0 || p->read_ticket == 0 || p->read_ticket > confirmed)
+                if (p->oldest.ticket == 0 || p->oldest.ticket > confirmed)
                         continue;
+                const bool both = p->newest.ticket <= confirmed;
                 raft_message *m = raft_send(r, RAFT_MSG_READ_REPLY, p->id);
-                m->read_reply.round = p->read_round;
+                m->read_reply.round = both ? p->newest.round : p->oldest.round;
                 m->read_reply.index = r->commit;
-                p->read_ticket = 0;
+                if (both)
+                        p->newest = (raft_question) {0};
+                p->oldest = p->newest;
         }
 }
 
@@ -127,9 +149,9 @@ static void refuse(raft *r, raft_id to, uint64_t round) {
 void raft_read_fail(raft *r) {
         for (uint32_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
                 raft_peer *p = &r->peers[i];
-                if (p->id != 0 && p->read_ticket != 0)
-                        refuse(r, p->id, p->read_round);
-                p->read_ticket = 0;
+                if (p->newest.ticket != 0)
+                        refuse(r, p->id, p->newest.round);
+                p->oldest = p->newest = (raft_question) {0};
         }
         r->asked_round = 0;
         r->round = raft_max(r->round, r->ticket); /* no number twice */
@@ -153,23 +175,26 @@ void raft_on_read(raft *r, const raft_message *m) {
                 p->commit_wanted = raft_max(p->commit_wanted, r->commit);
                 return;
         }
-        /* A member has one question at a time, so a new one takes the old one's
-         * place. A doubled one keeps its ticket. */
-        if (p->read_ticket == 0 || p->read_round != m->read.round) {
-                p->read_round = m->read.round;
-                p->read_ticket = take_ticket(r);
-        }
+        if (p->newest.ticket != 0 && p->newest.round == m->read.round)
+                return; /* a doubled one keeps its ticket */
+        p->newest = (raft_question) { .round = m->read.round, .ticket = take_ticket(r) };
+        /* The oldest one keeps its place, or a steady flow of questions would never get a reply. */
+        if (p->oldest.ticket == 0 || p->oldest.ticket == p->newest.ticket)
+                p->oldest = p->newest;
 }
 
 void raft_on_read_reply(raft *r, const raft_message *m) {
-        if (m->term != r->term || m->from != r->leader || r->asked_round == 0 || m->read_reply.round != r->asked_round)
+        const uint64_t round = m->read_reply.round;
+        if (m->term != r->term || m->from != r->leader || round < r->asked_first || round > r->asked_round ||
+            r->asked_round == 0)
                 return;
         if (m->read_reply.refused) {
                 raft_read_fail(r);
                 return;
         }
-        ready(r, r->asked_round, m->read_reply.index);
-        r->asked_round = 0;
-        if (r->ticket > r->round)
-                ask_leader(r, r->next_weak);
+        ready(r, raft_min(round, r->own_ticket), m->read_reply.index);
+        r->asked_first = round + 1;
+        if (round == r->asked_round || r->answered == r->own_ticket)
+                r->asked_round = 0;
+        raft_read_continue(r);
 }

@@ -11,6 +11,7 @@ enum {
                 16,
         RAFT_ROUNDS_KEPT = 16,  /* power of two: rounds whose send time is remembered */
         RAFT_WINDOW_MAX = 4096, /* messages */
+        RAFT_PLACES = 4 * RAFT_MEMBERS_MAX + 1,
 };
 
 /* An append on its way to a member that streams. */
@@ -19,17 +20,35 @@ typedef struct raft_flight {
         uint64_t bytes;
 } raft_flight;
 
+/* The leader's heartbeats to one member: raft_pace.c. */
+typedef struct raft_pace {
+        uint64_t round_trip_us;
+        uint64_t timed_round, timed_us; /* the heartbeat that is being timed; round 0: none */
+        bool is_replica;
+        uint64_t interval_us;
+        uint64_t sent_us, reply_due_us;
+        raft_index commit_told, match_told;
+} raft_pace;
+
+/* A member's read question, which waits for the leader's round `ticket`; 0: none. */
+typedef struct raft_question {
+        uint64_t round, ticket;
+} raft_question;
+
 /* Another member: its vote, its progress (leader), its question. */
 typedef struct raft_peer {
         raft_id id;                    /* 0: a free place */
+        bool votes;                    /* in the configuration in use */
         bool answered, granted;        /* of the current campaign */
 
         raft_progress_state state;
         raft_index match, next;
-        bool probe_sent;
+        bool probe_sent, probe_repeated;
+        bool probe_empty;              /* the member may have the next entries, or lack earlier ones */
         raft_index probe_last;         /* of its entries */
         uint64_t probe_bytes;
-        uint64_t progress_us;          /* PROBE: when it was sent; STREAM: last acknowledgement or first append */
+        uint64_t progress_us;          /* PROBE: when it was sent; STREAM: last progress, probe or first append */
+        bool stalled;                  /* STREAM: an empty probe is due */
         raft_flight *flights;          /* ring */
         uint32_t flight_first, flight_count;
         uint64_t flight_bytes;
@@ -39,7 +58,8 @@ typedef struct raft_peer {
         uint64_t contact_us;
         uint64_t round_confirmed;
         uint64_t round_sent_us;        /* of the confirmed one */
-        uint64_t read_round, read_ticket; /* a question that waits for our round read_ticket; 0: none */
+        raft_question oldest, newest;  /* a reply also answers the questions before it */
+        raft_pace pace;
         uint64_t hopeless_until_us;    /* on a witness: its log can't complete this member's */
 } raft_peer;
 
@@ -72,11 +92,14 @@ struct raft {
         raft_held_configuration history[RAFT_HISTORY_MAX]; /* ascending; the last one is in use */
         uint32_t history_count;
         raft_peer peers[RAFT_MEMBERS_MAX];
+        uint16_t places[RAFT_PLACES];  /* hash table by id: 1 + the place in peers; 0: free */
 
         uint64_t election_timeout_us;  /* as drawn */
         uint64_t election_deadline_us;
         uint64_t guard_until_us;       /* no votes until then: an earlier run may have answered a lease */
         uint64_t leader_contact_us;    /* follower */
+        uint64_t leader_round_trip_us, leader_interval_us; /* as its heartbeats say */
+        raft_announcement announced;
         raft_id promised_to;           /* who was heard then, as leader of ... */
         raft_term promised_term;       /* ... this term, and may have a lease from it; 0: it leads no more */
         uint64_t resend_us;            /* (pre-)candidate: ask again */
@@ -108,9 +131,9 @@ struct raft {
         uint64_t answered;             /* of those here, up to it they are ready or failed */
         uint64_t read_round;           /* leader: the last round that reads wait for */
         uint64_t round_sent_us[RAFT_ROUNDS_KEPT];
-        uint64_t asked_round;          /* follower: the question on its way to the leader; 0: none */
-        uint64_t asked_us;
-        bool next_weak;                /* follower: all reads that wait for the next question are weak */
+        uint64_t asked_first, asked_round; /* follower: its open questions; asked_round 0: none */
+        uint64_t asked_us;             /* of the last one */
+        uint64_t linearizable_ticket;  /* follower: the last one given to a read that isn't weak */
 };
 
 static inline raft_index raft_min(raft_index a, raft_index b) { return a < b ? a : b; }
@@ -203,10 +226,19 @@ void raft_progress_heard(raft *r, raft_peer *p, raft_index index); /* by a heart
 void raft_progress_check_base(raft *r, raft_peer *p);
 void raft_progress_snapshot_done(raft *r, raft_peer *p, raft_index index);
 
+/* raft_pace.c */
+void raft_pace_reset(raft_peer *p);
+void raft_pace_send_heartbeat(raft *r, raft_peer *p); /* of the current round, if this member is to get it */
+void raft_pace_replied(raft *r, raft_peer *p, uint64_t round);
+uint64_t raft_pace_contact_us(const raft *r, const raft_peer *p); /* see raft_progress_view */
+uint64_t raft_pace_extra_silence_us(const raft *r); /* how much longer than a voter this node waits for its leader */
+
 /* raft_read.c */
 void raft_round_begin(raft *r, bool learners_too);
 bool raft_lease_holds(const raft *r);
 rq_err raft_read(raft *r, bool weak);
+uint64_t raft_read_deadline_us(const raft *r); /* follower: of its next question; UINT64_MAX: none is due */
+void raft_read_continue(raft *r);
 void raft_read_answer(raft *r);
 void raft_read_fail(raft *r);
 void raft_on_read(raft *r, const raft_message *m);

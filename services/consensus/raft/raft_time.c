@@ -45,12 +45,10 @@ static uint64_t follower_deadline(const raft *r) {
                 return 0;
         uint64_t deadline = UINT64_MAX;
         if (may || r->leader != 0 || stands(r))
-                deadline = r->election_deadline_us;
+                deadline = r->election_deadline_us + raft_pace_extra_silence_us(r);
         if (stands(r))
                 deadline = earlier(deadline, r->resend_us);
-        if (r->asked_round != 0)
-                deadline = earlier(deadline, r->asked_us + r->o.election_us);
-        return deadline;
+        return earlier(deadline, raft_read_deadline_us(r));
 }
 
 uint64_t raft_deadline_us(const raft *r) {
@@ -87,14 +85,13 @@ static void tick_leader(raft *r, bool late) {
 }
 
 static void tick_follower(raft *r, bool late) {
-        if (r->asked_round != 0 && r->now_us >= r->asked_us + r->o.election_us)
-                raft_read_fail(r);
+        raft_read_continue(r);
         if (r->role == RAFT_FOLLOWER && raft_is_alone(r)) {
                 if (raft_may_campaign(r))
                         raft_campaign(r);
                 return;
         }
-        if (r->now_us < r->election_deadline_us || raft_is_alone(r)) {
+        if (r->now_us < r->election_deadline_us + raft_pace_extra_silence_us(r) || raft_is_alone(r)) {
                 if (stands(r))
                         raft_campaign_continue(r);
         } else if (late) {
@@ -126,4 +123,9 @@ uint64_t raft_contact_us(const raft *r) {
         if (r->role == RAFT_LEADER)
                 return raft_majority(r, RAFT_MEASURE_ROUND_SENT, r->now_us);
         return r->leader != 0 ? r->leader_contact_us : 0;
+}
+
+raft_announcement raft_announcement_of(const raft *r) {
+        const uint64_t at_us = r->role == RAFT_LEADER && raft_commit_is_current(r) ? raft_contact_us(r) : 0;
+        return at_us != 0 ? (raft_announcement) { r->commit, at_us } : r->announced;
 }

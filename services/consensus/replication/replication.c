@@ -51,6 +51,13 @@ static bool is_witness(const node_context *node, raft_id id) {
                                                   : peers_view_of(node->peers, id, &view) && view.witness;
 }
 
+static void note_pace(node_context *node, raft_id id) {
+        const member *m = node_leads(node) ? node_find_member(node, id) : NULL;
+        peers_view view;
+        if (m != NULL && !m->voter && peers_view_of(node->peers, id, &view))
+                driver_set_replica(node->driver, id, m->stays, view.contact_interval_us);
+}
+
 static rq_err receive_sealed(struct replication *rep, const raft_message *message, rq_bytes sealed) {
         RQ_CLEANUP(rq_buf_done) rq_buf records = {0};
         const membership *m = node_members(rep->node);
@@ -75,6 +82,8 @@ rq_err replication_on_message(struct replication *rep, raft_id from, const raft_
                                  : receive(rep, message, records);
         if (r == RQ_EPROTO && message->type == RAFT_MSG_APPEND)
                 late_node_on_contradiction(rep->late_node, message);
+        if (message->type == RAFT_MSG_APPEND_REPLY || message->type == RAFT_MSG_HEARTBEAT_REPLY)
+                note_pace(rep->node, from);
         return r;
 }
 
@@ -150,8 +159,8 @@ static rq_err send_from_disk(struct replication *rep, driver_append *append) {
 static void send_appends(struct replication *rep, raft_id to, bool witness) {
         driver_append append;
         size_t room;
-        while ((room = peers_bulk_room(rep->node->peers, to)) > 0 &&
-               driver_next_append(rep->node->driver, to, &append)) {
+        while (driver_next_append(rep->node->driver, to, &append) &&
+               (room = peers_bulk_room(rep->node->peers, to)) > 0) {
                 if (witness && positions_hold_back(rep->positions, to, append.first))
                         return;
                 if (append.bytes_max > room)

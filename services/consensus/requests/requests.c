@@ -67,12 +67,23 @@ void requests_on_forward(struct requests *q, const driver_forward *forward) {
                 (void) peers_send_forward_refused(q->node->peers, forward->to, forward->term, forward->seed, r);
 }
 
-/* Whether this node has heard its leader within freshness_us. A clock that has gone back, as on a
- * machine that slept, proves nothing. */
-static bool is_fresh(const struct requests *q, uint64_t freshness_us) {
+/* Whether this node has heard its leader recently enough to serve the read by itself. A strict read waits for what
+ * the leader announced then, which only a leader can still supply. A clock that has gone back, as on a machine that
+ * slept, proves nothing. */
+static bool is_fresh(const struct requests *q, const Rq__Read *read) {
         const raft *r = node_raft(q->node);
-        const uint64_t at_us = leader_heard_us(q->leader), now_us = rq_clock_mono_us();
-        return at_us != 0 && raft_commit_is_known(r) && now_us >= at_us && now_us - at_us <= freshness_us;
+        const raft_announcement announced = raft_announcement_of(r);
+        const uint64_t at_us = read->freshness_strict ? announced.at_us : leader_heard_us(q->leader),
+                       now_us = rq_clock_mono_us();
+        if (read->freshness_strict && announced.commit > raft_commit_of(r) && raft_leader_of(r) == 0)
+                return false;
+        return read->freshness_us > 0 && at_us != 0 && raft_commit_is_known(r) && now_us >= at_us &&
+               now_us - at_us <= read->freshness_us;
+}
+
+static raft_index strict_index(const raft *r) {
+        const raft_index announced = raft_announcement_of(r).commit;
+        return announced > raft_commit_of(r) ? announced : raft_commit_of(r);
 }
 
 /* False: the consistency level is unknown. */
@@ -85,8 +96,7 @@ static bool choose_level(const struct requests *q, const Rq__Read *read, driver_
                 *ret_level = DRIVER_READ_STRONG;
                 return true;
         case RQ__READ_LEVEL__LEVEL_LINEARIZABLE:
-                *ret_level = read->freshness_us > 0 && is_fresh(q, read->freshness_us) ? DRIVER_READ_LOCAL
-                                                                                       : DRIVER_READ_LINEARIZABLE;
+                *ret_level = is_fresh(q, read) ? DRIVER_READ_LOCAL : DRIVER_READ_LINEARIZABLE;
                 return true;
         default:
                 return false;
@@ -108,8 +118,8 @@ rq_err requests_on_read(struct requests *q, ipc_link *link, const ipc_frame *fra
                 return refuse_for_error(q, link, frame->request_id, RQ_EINVAL);
         if (!admission_admits_read(q->admission, level, &why))
                 return refuse(q, link, frame->request_id, &why);
-        if (level == DRIVER_READ_LOCAL && is_strict && min_index < raft_appliable_of(node_raft(q->node)))
-                min_index = raft_appliable_of(node_raft(q->node));
+        if (level == DRIVER_READ_LOCAL && is_strict && min_index < strict_index(node_raft(q->node)))
+                min_index = strict_index(node_raft(q->node));
         const request_origin from = { .gateway = gateways_number(link), .request_id = frame->request_id };
         rq_err r = driver_read(q->node->driver, from, level, deadline_us, min_index, frame->payload);
         /* The driver refuses every read while it has no leader, but a read that is fresh enough needs none. */

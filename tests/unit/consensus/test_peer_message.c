@@ -349,6 +349,25 @@ static void test_changes_are_strict(void **state) {
         assert_int_equal(peer_removed_decode(rq_bytes_of(body, PEER_REMOVED_BYTES - 1), &index), RQ_EPROTO);
 }
 
+static void test_a_heartbeat_has_a_long_form(void **state) {
+        uint8_t body[PEER_RAFT_BYTES_MAX];
+        raft_message m = sample(8), got;
+        const uint16_t type = peer_raft_type(m.type);
+        (void) state;
+        assert_int_equal(peer_raft_encode(&m, body), PEER_SHORT_HEARTBEAT_BYTES);
+        m.heartbeat.announced = 50;
+        m.heartbeat.round_trip_us = 600000;
+        m.heartbeat.interval_us = 15000000;
+        m.heartbeat.no_reply = true;
+        assert_int_equal(peer_raft_decode(type, rq_bytes_of(body, peer_raft_encode(&m, body)), &got), RQ_OK);
+        assert_true(got.heartbeat.announced == 50 && got.heartbeat.round_trip_us == 600000);
+        assert_true(got.heartbeat.interval_us == 15000000 && got.heartbeat.no_reply);
+
+        assert_int_equal(peer_raft_decode(type, rq_bytes_of(body, PEER_SHORT_HEARTBEAT_BYTES), &got), RQ_OK);
+        m = sample(8);
+        assert_true(equal(&m, &got) && got.heartbeat.announced == 0 && !got.heartbeat.no_reply);
+}
+
 static void test_raft_bodies_are_strict(void **state) {
         (void) state;
         for (int i = 0; i < MESSAGES; i++) {
@@ -496,6 +515,7 @@ int main(void) {
                 cmocka_unit_test(test_golden_is_read),
                 cmocka_unit_test(test_hello),
                 cmocka_unit_test(test_raft_bodies_are_strict),
+                cmocka_unit_test(test_a_heartbeat_has_a_long_form),
                 cmocka_unit_test(test_changes_are_strict),
                 cmocka_unit_test(test_an_old_copy_is_told_strictly),
                 cmocka_unit_test(test_forwards),

@@ -278,7 +278,7 @@ static void test_a_follower_asks(void **state) {
         network_free(w);
 }
 
-/* Row 49: each question is answered, refused, or fails by itself. */
+/* Row 49: each question is answered, refused, or asked again. */
 static void test_no_question_stays_without_an_answer(void **state) {
         (void) state;
         network *w = three_with_lease(0);
@@ -286,10 +286,11 @@ static void test_no_question_stays_without_an_answer(void **state) {
         w->cut[2][1] = true; /* lost */
         assert_int_equal(read_at(w, 2, false), RQ_OK);
         elapse(w, ELECTION / 2);
-        assert_false(has_failed(w, 2));
-        elapse(w, ELECTION / 2);
-        assert_true(has_failed(w, 2));
         w->cut[2][1] = false;
+        elapse(w, ELECTION / 2 - 1);
+        assert_false(is_ready(w, 2) || has_failed(w, 2));
+        elapse(w, HEARTBEAT / 100);
+        assert_true(is_ready(w, 2));
 
         assert_int_equal(read_at(w, 2, false), RQ_OK); /* the link breaks */
         peer_down(w, 2, 1, false);
