@@ -539,15 +539,19 @@ void driver_read_passed_on(driver *d, read_request *read) { reads_remove(&d->rea
 
 bool driver_next_batch(const driver *d, driver_batch *ret_batch) {
         driver_batch batch = { .stream_id = d->stream.id, .commit = raft_appliable_of(d->raft) };
-        if (!stream_wants(&d->stream, batch.commit, raft_commit_is_known(d->raft), &batch.first, &batch.last,
+        const bool is_known = raft_commit_is_known(d->raft);
+        /* A read replica may have no leader for weeks after its start, so it replays up to its commit hint at once. */
+        if (!stream_wants(&d->stream, batch.commit, is_known || !raft_is_voter(d->raft), &batch.first, &batch.last,
                           &batch.bytes_max))
                 return false;
         batch.last = driver_feed_limit(d, batch.last);
         if (batch.last < batch.first) {
-                if (d->stream.said_commit)
+                if (d->stream.said_commit || !is_known)
                         return false;
                 batch.last = batch.first - 1;
         }
+        if (!is_known)
+                batch.commit = 0;
         batch.previous = batch.first - 1;
         batch.previous_term = raft_trail_term_at(raft_trail_of(d->raft), batch.previous);
         batch.in_memory = batch.first >= entries_first(d->entries);
@@ -559,6 +563,7 @@ bool driver_batch_fits(driver *d, uint64_t bytes) { return stream_fits(&d->strea
 
 void driver_batch_sent(driver *d, uint32_t count, uint64_t bytes) {
         stream_sent(&d->stream, count, bytes);
+        d->stream.said_commit = raft_commit_is_known(d->raft);
         d->fed = later(d->fed, d->stream.next - 1);
 }
 

@@ -265,7 +265,7 @@ typedef struct driver_batch {
         rq_uuid stream_id;
         raft_index first, last, previous;
         raft_term previous_term;
-        raft_index commit;
+        raft_index commit;         /* 0: not known since the start */
         uint64_t bytes_max;
         bool in_memory;            /* driver_entry_piece() has first; else read the entries from disk */
 } driver_batch;

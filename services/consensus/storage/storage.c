@@ -196,10 +196,22 @@ void storage_write_hint(struct storage *s) {
         (void) submit(s, &write, false, NULL);
 }
 
+/* A read replica may restart while no leader can tell it what is committed. It then serves only up to its hint. */
+static bool replica_needs_hint(const struct storage *s) {
+        const node_context *node = s->node;
+        return s->writer != NULL && !s->has_failed && node_is_running(node) && !node_leads(node) &&
+               commit_hint(node) > s->hint && !raft_is_voter(node_raft(node));
+}
+
 static void step(void *arg) {
         struct storage *s = arg;
-        if (s->hint_wanted && rq_clock_mono_us() - s->hint_at_us >= HINT_INTERVAL_US)
+        if ((s->hint_wanted || replica_needs_hint(s)) && rq_clock_mono_us() - s->hint_at_us >= HINT_INTERVAL_US)
                 storage_write_hint(s);
+}
+
+static uint64_t next_deadline_us(const void *arg) {
+        const struct storage *s = arg;
+        return replica_needs_hint(s) ? s->hint_at_us + HINT_INTERVAL_US : UINT64_MAX;
 }
 
 bool storage_is_idle(const struct storage *s) { return s->queue.size == 0; }
@@ -354,4 +366,5 @@ static void release(void *arg) {
         rq_buf_done(&s->records);
 }
 
-const part storage_part = { .size = sizeof(struct storage), .step = step, .done = release };
+const part storage_part = { .size = sizeof(struct storage), .step = step, .deadline_us = next_deadline_us,
+                            .done = release };

@@ -138,7 +138,8 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
         if (s->first_commit_index == 0)
                 s->first_commit_index = commit_index;
         store_tell_access(s, NULL);
-        reads_commit_known(s->reads, commit_index);
+        if (commit_index != 0)
+                reads_commit_known(s->reads, commit_index);
         reads_routed(s->reads);
         return RQ_OK;
 }
