@@ -2383,6 +2383,7 @@ paths:
         - {$ref: '#/components/parameters/pretty'}
         - {$ref: '#/components/parameters/ver'}
         - {$ref: '#/components/parameters/nonvoters'}
+        - {$ref: '#/components/parameters/noprobe'}
         - {$ref: '#/components/parameters/timeout'}
       responses:
         '200':
@@ -2660,6 +2661,7 @@ paths:
         | `[+]store ok` | the database matches the Raft log, and the node isn't draining. A node that is joining as a voter must also have become a voter | `[+]store not ready` |
         | `[+]db ok` | a `weak` read succeeds within `timeout` (default: 5 s) | `[+]db not ok: …` |
         | `[+]sync ok`, only with the `sync` parameter | the node has applied everything committed before the request | `[+]sync …` |
+        | `[+]local reads ok`, with the `local` parameter, instead of all but the first | a read at level `none` succeeds, the node isn't draining or still joining, and [`-access-staleness`](access.md#revocation-and-failures) has not run out | `[+]local reads not ok: …` |
 
         A node stays ready during a long write, even if [queries time out](http-api.md#reads-and-consistency-levels) waiting for that write. A node stops being ready if it lags behind another node for 10 s, or if applying writes fails or hangs for 5 s.
 
@@ -2679,8 +2681,11 @@ paths:
         | `X-Rq-Users` | A number that changes with the `-auth` file and the access catalog; 0 without users |
         | `X-Rq-Drops` | A number that changes when a database is dropped; 0 until the first drop since the node started |
         | `X-Rq-Features` | `deadlines`, if all members enforce [deadlines](reference/http-api.md#deadline-headers) |
+        | `X-Rq-Role` | `replica` on a read replica, otherwise `voter` |
+        | `X-Rq-Read-Level` | the node's `-read-level`, unless that is `weak` |
       security: [{basic: [ready]}, {token: [ready]}]
       parameters:
+        - {$ref: '#/components/parameters/local'}
         - {$ref: '#/components/parameters/sync'}
         - {$ref: '#/components/parameters/noleader'}
         - {$ref: '#/components/parameters/timeout'}
@@ -2699,6 +2704,7 @@ paths:
       tags: [Readiness]
       security: [{basic: [ready]}, {token: [ready]}]
       parameters:
+        - {$ref: '#/components/parameters/local'}
         - {$ref: '#/components/parameters/sync'}
         - {$ref: '#/components/parameters/noleader'}
         - {$ref: '#/components/parameters/timeout'}
@@ -3514,6 +3520,12 @@ components:
       in: query
       description: Serves the request even if there is no leader
       schema: {type: boolean, const: true}
+    local:
+      name: local
+      in: query
+      x-rq-extension: true
+      description: Checks only whether the node serves reads at level `none`, without contacting another node
+      schema: {type: boolean, const: true}
     q:
       name: q
       in: query
@@ -3546,6 +3558,12 @@ components:
       name: nonvoters
       in: query
       description: Includes read replicas
+      schema: {type: boolean, const: true}
+    noprobe:
+      name: noprobe
+      in: query
+      x-rq-extension: true
+      description: Reports what the node knows already, instead of contacting every member
       schema: {type: boolean, const: true}
     sync:
       name: sync

@@ -90,6 +90,11 @@ static const rq_flag flags[] = {
         DURATION("access-staleness", "10s", GATEWAY,
                  "how long a node that cannot reach a leader still accepts the cluster's users and tokens",
                  IN(HTTP), .min = 1000 * MS),
+        TEXT("read-level", "LEVEL", "weak", GATEWAY,
+             "consistency level of reads that name none, outside of transactions: none, auto, weak or linearizable",
+             IN(HTTP), .choices = "none|auto|weak|linearizable"),
+        DURATION("read-freshness", "0s", GATEWAY,
+                 "freshness of the reads that -read-level makes local; 0: no limit", IN(HTTP)),
 
         TEXT("raft-addr", "HOST:PORT", "localhost:4002", CONSENSUS | DISCOVERY | CDC,
              "listen address for connections from other nodes", IN(RAFT), COMMON),

@@ -24,6 +24,7 @@ typedef struct http_request {
         rq_bytes accept;           /* empty: none; only the beginning, if it is long */
         rq_bytes idempotency_key;  /* empty: none; HTTP_KEY_BYTES_MAX + 1 bytes, if it is longer than allowed */
         rq_bytes attempt, deadline; /* X-Rq-Attempt and X-Rq-Deadline, unchecked; empty: none */
+        rq_bytes read_level, read_freshness; /* X-Rq-Read-Level and X-Rq-Read-Freshness, likewise */
         rq_bytes namespaces;       /* the names in X-Namespace and X-Namespace-Bin, each after a comma; empty: none */
         rq_bytes last_event_id;    /* of an event stream that goes on; empty: none */
         rq_bytes request_id;       /* X-Request-Id, which the answer has, too; empty: none, or not fit to be shown */

@@ -17,7 +17,7 @@ static http_conn *conn_of(llhttp_t *parser) { return parser->data; }
 /* Fields that take no memory where they don't come. Of a longer value only the beginning counts. */
 enum { RARE_KEY, RARE_EVENT_ID, RARE_REQUEST_ID, RARE_WEBSOCKET_KEY, RARE_WEBSOCKET_PROTOCOLS, RARE_FETCH_SITE,
        RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_ATTEMPT, RARE_DEADLINE, RARE_NAMESPACE, RARE_NAMESPACE_BIN,
-       RARE_UPGRADE, RARE_WEBSOCKET_VERSION, RARE_COUNT };
+       RARE_UPGRADE, RARE_WEBSOCKET_VERSION, RARE_READ_LEVEL, RARE_READ_FRESHNESS, RARE_COUNT };
 
 enum { HOST_BYTES_MAX = 300 }; /* more than a scheme, the longest DNS name and a port */
 
@@ -37,6 +37,8 @@ static const struct { const char *name; uint8_t name_size; uint16_t room; bool i
         [RARE_NAMESPACE_BIN] = { NAME("x-namespace-bin"), 256, true },
         [RARE_UPGRADE] = { NAME("upgrade"), 32, false },
         [RARE_WEBSOCKET_VERSION] = { NAME("sec-websocket-version"), 8, false },
+        [RARE_READ_LEVEL] = { NAME("x-rq-read-level"), 16, true }, /* the read might be stale */
+        [RARE_READ_FRESHNESS] = { NAME("x-rq-read-freshness"), 32, true },
 };
 #undef NAME
 
@@ -310,6 +312,8 @@ static int on_headers_complete(llhttp_t *parser) {
                 .idempotency_key = rare_of(conn, RARE_KEY),
                 .attempt = rare_of(conn, RARE_ATTEMPT),
                 .deadline = rare_of(conn, RARE_DEADLINE),
+                .read_level = rare_of(conn, RARE_READ_LEVEL),
+                .read_freshness = rare_of(conn, RARE_READ_FRESHNESS),
                 .namespaces = rare_of(conn, RARE_NAMESPACE),
                 .last_event_id = rare_of(conn, RARE_EVENT_ID),
                 .request_id = request_id_of(conn),

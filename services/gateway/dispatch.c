@@ -519,6 +519,19 @@ static bool is_health_check(const http_request *request) {
                memcmp(target, path, strlen(path)) == 0 && (size == strlen(path) || target[strlen(path)] == '?');
 }
 
+/* False: the request was refused. */
+static bool choose_read_default(const gateway *gw, http_conn *conn, params *p) {
+        const http_request *request = http_conn_request(conn);
+        if (p->level.size > 0)
+                return true;
+        p->read_default = gw->config->read_default;
+        if (read_default_override(&p->read_default, request->read_level, request->read_freshness))
+                return true;
+        http_refuse(conn, 400, ERROR_INVALID_REQUEST,
+                    "X-Rq-Read-Level must be a consistency level, and X-Rq-Read-Freshness a duration such as 5s");
+        return false;
+}
+
 /* The order of these checks is part of the contract: parameters before path,
  * path before permission, permission before method (docs/http-api.md). */
 static void on_headers(void *arg, http_conn *conn) {
@@ -556,6 +569,8 @@ static void on_headers(void *arg, http_conn *conn) {
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
                 return;
         }
+        if (!choose_read_default(gw, conn, &p))
+                return;
         p.path_bytes = (uint32_t) (path + path_size - request->target);
         if (http_conn_add_host_namespace(conn, gw->config->database_domain) < 0) {
                 refuse_inflight(gw, conn);

@@ -69,6 +69,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
     transaction_modes = frozenset(["CONCURRENT", "DEFERRED", "EXCLUSIVE", "IMMEDIATE"])
 
     init_commands: list[str]
+    is_migrating = False
 
     def get_connection_params(self) -> dict[str, Any]:
         settings, place = self.settings_dict, f"settings.DATABASES[{self.alias!r}]"
@@ -89,6 +90,8 @@ class DatabaseWrapper(base.DatabaseWrapper):
     @async_unsafe
     def get_new_connection(self, conn_params: dict[str, Any]) -> dbapi.Connection:
         connection = dbapi.Connection(Stream(**conn_params))
+        if self.is_migrating:
+            connection.stream.ignore_read_level()
         try:
             if self.alias not in SQLITE_VERSIONS:
                 (version,), = connection.execute("SELECT sqlite_version()")
@@ -99,6 +102,12 @@ class DatabaseWrapper(base.DatabaseWrapper):
             connection.close()
             raise
         return connection
+
+    def prepare_database(self) -> None:
+        """migrate calls this first. With a stale list of applied migrations, it would run one twice."""
+        self.is_migrating = True
+        if self.connection is not None:
+            self.connection.stream.ignore_read_level()
 
     def create_cursor(self, name: str | None = None) -> Cursor:
         return Cursor(self.connection)

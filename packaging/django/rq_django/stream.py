@@ -126,6 +126,10 @@ class Stream:
         if user:
             self._headers["Authorization"] = "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
+    def ignore_read_level(self) -> None:
+        """From now on, -read-level of a node or proxy does not apply to this stream's reads."""
+        self._headers["X-Rq-Read-Level"] = "weak"
+
     def begin(self, sql: str) -> None:
         """Begins a transaction. rq defers BEGIN until the first statement anyway, so it is sent with that."""
         if self.in_transaction:

@@ -136,12 +136,13 @@ static const char *remedy(rq_http_result code, const rq_http_response *response,
 
 static rq_http_result perform(transfer *t, const char *url, rq_http_response *response) {
         rq_http_request request = describe(t, url);
-        char lines[256];
-        int size = 0;
+        enum { LINE_BYTES = 128 };
+        char lines[3 * LINE_BYTES] = HTTP_READ_LEVEL;
+        int size = sizeof HTTP_READ_LEVEL;
         if (t->request->type != NULL)
-                size += snprintf(lines, sizeof lines / 2, "Content-Type: %.100s", t->request->type) + 1;
+                size += snprintf(lines + size, LINE_BYTES, "Content-Type: %.100s", t->request->type) + 1;
         if (t->request->key != NULL)
-                size += snprintf(lines + size, sizeof lines / 2, "Idempotency-Key: %.100s", t->request->key) + 1;
+                size += snprintf(lines + size, LINE_BYTES, "Idempotency-Key: %.100s", t->request->key) + 1;
         request.headers = rq_bytes_of(lines, (size_t) size);
         const rq_http_result code = rq_http_send(t->client->connections, &request, response);
         if (t->shown > 0)

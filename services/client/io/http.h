@@ -16,6 +16,8 @@ enum { HTTP_WARNINGS_MAX = 4, HTTP_WARNING_BYTES = 256 };
 enum { HTTP_HOSTS_MAX = 64, HTTP_CONNECT_MS = 10000, HTTP_PROBLEM_BYTES = 512, HTTP_NODE_BYTES = 272,
        HTTP_PLACE_BYTES = 384 };
 #define HTTP_USER_AGENT "rqsql/" RQ_VERSION
+/* The tools act on what they read, so -read-level of a node or proxy must not weaken their reads. */
+#define HTTP_READ_LEVEL "X-Rq-Read-Level: weak"
 
 typedef struct http_client {
         rq_http *connections;              /* shared by copies of this struct */

@@ -66,7 +66,8 @@ static rq_err put_authorization(const http_client *client, rq_buf *out) {
 }
 
 static rq_err put_request(const http_client *client, const http_request *request, const char *target, rq_buf *out) {
-        rq_err r = rq_buf_printf(out, "%s %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: " HTTP_USER_AGENT "\r\n",
+        rq_err r = rq_buf_printf(out, "%s %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: " HTTP_USER_AGENT "\r\n"
+                                      HTTP_READ_LEVEL "\r\n",
                                  request->method, target,
                                  client->socket != NULL ? "localhost" : client->hosts[client->host]);
         if (r >= 0)

@@ -249,6 +249,8 @@ static bool may_have_record(exchange *ex) {
 /* A request whose first words are all reads counts as a read until the store says otherwise. */
 static void serve(exchange *ex) {
         const data_request *request = exchange_own(ex);
+        if (is_of(ex, &query_endpoint) ? !ex->op->is_file : ex->op->request_mode && request->all_may_be_read)
+                params_use_read_default(&ex->params);
         /* A user who may write no table adds nothing to the log. The store denies its writes as it does in a query. */
         if (ex->identity != NULL && !ex->may_write && !ex->params.has_branch && !is_of(ex, &query_endpoint)) {
                 ex->op->request_mode = true;

@@ -460,8 +460,8 @@ static void complete(exchange *ex) {
                 refuse_path(ex);
         else /* a node that has yet to catch up may lack the name */
                 catalog_read(ex, first.text,
-                             ex->gw->access_copy.was_confirmed || ex->params.level.size > 0 ? READ_NONE
-                                                                                            : READ_LINEARIZABLE,
+                             ex->gw->access_copy.was_confirmed || ex->params.level.size > 0 ||
+                             ex->params.read_default.is_set ? READ_NONE : READ_LINEARIZABLE,
                              on_segment_looked_up);
 }
 

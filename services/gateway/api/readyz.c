@@ -14,10 +14,11 @@
 #define NODE_OK   "[+]node ok"
 #define LEADER_OK NODE_OK "\n[+]leader ok"
 #define STORE_OK  LEADER_OK "\n[+]store ok"
+#define LOCAL_NOT_OK NODE_OK "\n[+]local reads not ok: "
 
 enum { READY_WAIT_MS = 5000, LOOK_AGAIN_US = 10 * 1000 };
 
-enum { FIELDS_BYTES = 360 + 2 * 3 * NODE_TEXT_BYTES }; /* with two percent-encoded ids */
+enum { FIELDS_BYTES = 420 + 2 * 3 * NODE_TEXT_BYTES }; /* with two percent-encoded ids */
 
 static char *put_id(char *p, const char *name, const char *id) {
         if (id[0] == '\0')
@@ -47,7 +48,10 @@ static const char *describe_node(const gateway *gw, const char *health, char fie
                                   (unsigned long long) access_users_stamp(gw->access),
                                   (unsigned long long) database_drops_stamp(gw),
                                   idempotency_has_deadlines(gw) ? "X-Rq-Features: deadlines\r\n" : "");
-        (void) put_id(put_id(fields + size, "X-Rq-Node: ", node->node_id), "X-Rq-Leader: ", node->leader_id);
+        char *p = put_id(put_id(fields + size, "X-Rq-Node: ", node->node_id), "X-Rq-Leader: ", node->leader_id);
+        p = put_id(p, "X-Rq-Role: ", node->role == ROLE_LEARNER && !node->catching_up ? "replica" : "voter");
+        if (gw->config->read_default.is_set)
+                (void) put_id(p, "X-Rq-Read-Level: ", read_level_name(gw->config->read_default.level));
         return fields;
 }
 
@@ -162,11 +166,42 @@ static void on_deadline(exchange *ex) {
         answer(ex, ERROR_UNAVAILABLE, LEADER_OK "\n[+]store not ready", (rq_bytes) {0});
 }
 
+static void on_local_checked(exchange *ex, unsigned status, rq_bytes result) {
+        RQ_CLEANUP(rq_buf_done) rq_buf why = {0};
+        if (status == 200 && ex->op->done_status.error == ERROR_NONE) {
+                answer(ex, ERROR_NONE, NODE_OK "\n[+]local reads ok", (rq_bytes) {0});
+                return;
+        }
+        (void) rq_buf_append_bytes(&why, result);
+        answer(ex, ERROR_UNAVAILABLE, LOCAL_NOT_OK, rq_buf_bytes(&why));
+}
+
+/* Whether this node serves reads at level none. It sends nothing to another node. */
+static void check_local_reads(exchange *ex) {
+        const gateway *gw = ex->gw;
+        const access_copy *copy = &gw->access_copy;
+        if (gw->drain.on)
+                answer(ex, ERROR_STOPPING, LOCAL_NOT_OK "this node is being drained", (rq_bytes) {0});
+        else if (gw->restore.holds)
+                answer(ex, ERROR_UNAVAILABLE, LOCAL_NOT_OK RESTORE_WAIT_TEXT, (rq_bytes) {0});
+        else if (!gw->node.known)
+                answer(ex, ERROR_UNAVAILABLE, LOCAL_NOT_OK "rq-consensus does not answer", (rq_bytes) {0});
+        else if (copy->is_new && !copy->was_confirmed)
+                answer(ex, ERROR_UNAVAILABLE, LOCAL_NOT_OK "this node has yet to copy the data", (rq_bytes) {0});
+        else if (access_copy_state(copy, rq_clock_mono_us()) == COPY_STALE)
+                answer(ex, ERROR_UNAVAILABLE, LOCAL_NOT_OK "no leader has confirmed the users and tokens within "
+                                              "-access-staleness", (rq_bytes) {0});
+        else
+                backend_start_internal(ex, WAY_QUERY, READ_NONE, "SELECT 1", on_local_checked);
+}
+
 static void complete(exchange *ex) {
         static const exchange_wait until_ready = { .on_deadline = on_deadline, .on_node_state = on_node_state };
         const node_view *node = &ex->gw->node;
         ex->gw->metrics.http.num_readyz++;
-        if (ex->params.noleader) {
+        if (ex->params.local) {
+                check_local_reads(ex);
+        } else if (ex->params.noleader) {
                 answer(ex, ERROR_NONE, NODE_OK, (rq_bytes) {0});
         } else if (!leader_is_known(ex->gw)) {
                 answer_no_leader(ex);

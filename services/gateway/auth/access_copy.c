@@ -76,6 +76,21 @@ rq_err access_copy_take(access_copy *copy, rq_bytes result, bool is_latest) {
 
 void access_copy_confirm(access_copy *copy, uint64_t started_us) {
         copy->was_confirmed = true;
-        if (started_us + copy->staleness_us > copy->trusted_until_us)
-                copy->trusted_until_us = started_us + copy->staleness_us;
+        access_copy_trust(copy, started_us + copy->staleness_us);
+}
+
+void access_copy_trust(access_copy *copy, uint64_t until_us) {
+        if (until_us > copy->trusted_until_us)
+                copy->trusted_until_us = until_us;
+}
+
+bool access_copy_is_due(const access_copy *copy, bool is_replica, uint64_t now_us) {
+        enum { PARTS = 64, REPLICA_PARTS = 5, REPLICA_US = 2 * 1000 * 1000, INTERVAL_US_MAX = 600 * 1000 * 1000 };
+        uint64_t interval_us = copy->staleness_us / PARTS;
+        if (is_replica && interval_us < REPLICA_US)
+                interval_us = copy->staleness_us / REPLICA_PARTS < REPLICA_US ? copy->staleness_us / REPLICA_PARTS
+                                                                              : REPLICA_US;
+        if (interval_us > INTERVAL_US_MAX)
+                interval_us = INTERVAL_US_MAX;
+        return now_us + copy->staleness_us >= copy->trusted_until_us + interval_us;
 }

@@ -23,6 +23,7 @@ typedef struct access_copy {
         uint64_t trusted_until_us;
         /* Since the gateway's start. Until then "off" may only mean that the node has not caught up with the log. */
         bool was_confirmed;
+        bool is_new;             /* the node was in no cluster yet after that start */
         bool awaits_restore;     /* -auto-restore may yet bring the users of a backup (cluster/restore_wait.h) */
 
         /* The store's last word. */
@@ -68,5 +69,12 @@ rq_err access_copy_take(access_copy *copy, rq_bytes result, bool is_latest);
 
 /* A linearizable read that began at this time has found the copy current. */
 void access_copy_confirm(access_copy *copy, uint64_t started_us);
+
+/* Trusts the copy until then, unless it is trusted for longer. */
+void access_copy_trust(access_copy *copy, uint64_t until_us);
+
+/* Whether it is time for the next confirmation. Each costs a round trip to the leader, so a read replica, whose link
+ * may be metered, makes fewer. An outage begins with at most that much of -access-staleness used up. */
+bool access_copy_is_due(const access_copy *copy, bool is_replica, uint64_t now_us);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "auth/allowance_file.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/backend.h"
@@ -30,6 +31,7 @@ struct access_refresher {
         uint64_t last_check, announcements;
         bool is_ticking;
         rq_timer tick;
+        allowance_file *allowance;
         access_checked *on_checked;
         void (*recheck)(void *gw);
 };
@@ -91,7 +93,7 @@ static void on_tick(void *arg) {
         struct access_refresher *all = gw->access_refresher;
         const access_copy *copy = &gw->access_copy;
         all->is_ticking = false;
-        if (copy->is_enabled)
+        if (copy->is_enabled && access_copy_is_due(copy, gw->node.role == ROLE_LEARNER, rq_clock_mono_us()))
                 want_unless_running(&all->linearizable);
         if (copy->is_enabled && access_copy_index(copy) != copy->announced_index)
                 want_unless_running(&all->local);
@@ -99,7 +101,24 @@ static void on_tick(void *arg) {
         keep_ticking(gw);
 }
 
+/* The store may first have to replay its log up to the catalog that was confirmed before the gateway's start. */
+static void resume_trust(gateway *gw) {
+        access_copy *copy = &gw->access_copy;
+        if (!copy->was_confirmed && gw->node.epoch != 0)
+                access_copy_trust(copy, allowance_file_until_us(gw->access_refresher->allowance, gw->node.epoch,
+                                                                access_copy_index(copy)));
+}
+
+static void confirm(gateway *gw, uint64_t started_us) {
+        access_copy *copy = &gw->access_copy;
+        access_copy_confirm(copy, started_us);
+        if (copy->is_enabled)
+                allowance_file_renew(gw->access_refresher->allowance, gw->node.epoch, access_copy_index(copy),
+                                     copy->trusted_until_us);
+}
+
 static void apply_change(gateway *gw) {
+        resume_trust(gw);
         access_catalog_changed(gw->access);
         http_server_allow_credentials(gw->http, access_is_on(gw->access));
         gw->access_refresher->recheck(gw);
@@ -151,7 +170,7 @@ static void on_read(exchange *ex, unsigned status, rq_bytes result) {
                 return;
         }
         if (r->is_linearizable)
-                access_copy_confirm(&gw->access_copy, started_us);
+                confirm(gw, started_us);
         if (gw->access_copy.generation != generation)
                 apply_change(gw);
         finish(r, NULL);
@@ -211,6 +230,8 @@ bool access_refresh_doubts_off(const gateway *gw) { return is_unconfirmed(gw) &&
 
 /* Confirms the copy ahead of the first request that needs it. */
 void access_refresh_on_node_state(gateway *gw) {
+        gw->access_copy.is_new |= gw->node.known && gw->node.epoch == 0;
+        resume_trust(gw);
         const bool is_stale = access_copy_state(&gw->access_copy, rq_clock_mono_us()) == COPY_STALE;
         if (leader_is_known(gw) && gw->access_copy.is_known && (is_stale || is_unconfirmed(gw)))
                 want_unless_running(&gw->access_refresher->linearizable);
@@ -260,6 +281,9 @@ rq_err access_refresh_init(gateway *gw, access_checked *on_checked, void (*reche
         rq_err r = reader_init(&all->local, gw, false);
         if (r >= 0)
                 r = reader_init(&all->linearizable, gw, true);
+        if (r >= 0)
+                r = allowance_file_new(gw->loop, gw->config->data_dir, gw->config->access_staleness_us,
+                                       &all->allowance);
         return r < 0 ? r : rq_timer_init(&all->tick, gw->loop, on_tick, gw);
 }
 
@@ -271,5 +295,6 @@ void access_refresh_done(gateway *gw) {
         rq_timer_done(&all->local.start);
         rq_timer_done(&all->linearizable.start);
         rq_timer_done(&all->tick);
+        (void) allowance_file_free(all->allowance);
         free(all);
 }

@@ -1,6 +1,6 @@
 /* Keeps the gateway's copy of the access catalog current (auth/access_copy.h). It is read when the store announces a
- * change. While access control is enabled, a linearizable read confirms it at least once a second. Requests that need
- * a read share the next one that starts. */
+ * change. While access control is enabled, a linearizable read confirms it at intervals. Requests that need a read
+ * share the next one that starts. */
 #ifndef RQ_GATEWAY_ACCESS_REFRESH_H
 #define RQ_GATEWAY_ACCESS_REFRESH_H
 

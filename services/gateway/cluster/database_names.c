@@ -182,6 +182,13 @@ static bool needs_no_leader(const exchange *ex) {
         return p->noleader || read_level_resolve(read_level_of(p->level), false, ex->gw->node.role) == READ_NONE;
 }
 
+/* The request's body may still turn out to write. */
+static bool may_need_no_leader(const exchange *ex) {
+        const read_default *d = &ex->params.read_default;
+        return needs_no_leader(ex) ||
+               (d->is_set && read_level_resolve(d->level, false, ex->gw->node.role) == READ_NONE);
+}
+
 void database_confirm(exchange *ex, database_resolved *done) {
         ex->op->on_resolved = done;
         catalog_read(ex, ex->database_name.text, READ_LINEARIZABLE, on_confirmed);
@@ -233,9 +240,33 @@ static void look_up(exchange *ex, bool locally, uint64_t expected, database_reso
                 catalog_read(ex, ex->database_name.text, READ_NONE, on_read_locally);
 }
 
+static void on_hint_read(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
+        const catalog_entry *entry = refusal == NULL ? catalog_find_live(catalog, ex->database_name.text) : NULL;
+        if (refusal != NULL) {
+                on_confirmed(ex, refusal, catalog);
+        } else if (entry == NULL) {
+                look_up(ex, false, DEFAULT_DATABASE, ex->op->on_resolved);
+        } else {
+                remember(ex->gw->names, &ex->database_name, entry->number);
+                usage_add_database(&ex->gw->usage, entry->number, &ex->database_name);
+                ex->params.database = entry->number;
+                ex->params.database_is_hint = true;
+                ex->op->on_resolved(ex, NULL);
+        }
+}
+
+/* This node's catalog gives as good a hint as the cache. A local read then never waits for a link that has just been
+ * cut. */
+static void read_hint(exchange *ex, database_resolved *done) {
+        ex->op->on_resolved = done;
+        catalog_read(ex, ex->database_name.text, READ_NONE, on_hint_read);
+}
+
 void database_resolve(exchange *ex, database_lookup lookup, database_resolved *done) {
         if (take_hint(ex, lookup == LOOKUP_CACHED))
                 done(ex, NULL);
+        else if (lookup == LOOKUP_CACHED && may_need_no_leader(ex))
+                read_hint(ex, done);
         else
                 look_up(ex, lookup == LOOKUP_LOCAL, DEFAULT_DATABASE, done);
 }
@@ -256,7 +287,7 @@ void database_check_hint(exchange *ex, database_resolved *done) {
         const read_level level = read_level_resolve(read_level_of(ex->params.level), false, ex->gw->node.role);
         ex->op->on_resolved = done;
         catalog_read(ex, ex->database_name.text,
-                     needs_no_leader(ex) ? READ_NONE : level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE,
+                     may_need_no_leader(ex) ? READ_NONE : level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE,
                      on_hint_checked);
 }
 

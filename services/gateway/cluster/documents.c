@@ -59,7 +59,7 @@ void documents_ask(exchange *ex, unsigned whose, void (*then)(exchange *ex)) {
         const uint64_t limit_us = STATUS_WAIT_MS * 1000, patience_us = exchange_timeout_us(ex);
 
         operation_drop_documents(ex->op);
-        get.probe = (whose & DOCUMENT_PROBE) != 0;
+        get.probe = (whose & DOCUMENT_PROBE) != 0 && !ex->params.noprobe;
         get.figures = of_store.figures = (whose & DOCUMENT_FIGURES) != 0;
         if ((whose & DOCUMENT_OF_CONSENSUS) != 0 &&
             ask(ex, gw->consensus, rq_bytes_of(packed, rq__status_get__pack(&get, packed))))

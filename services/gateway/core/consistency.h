@@ -4,6 +4,7 @@
 #define RQ_GATEWAY_CONSISTENCY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/bytes.h"
 
@@ -12,6 +13,18 @@ typedef enum node_role { ROLE_UNKNOWN, ROLE_FOLLOWER, ROLE_CANDIDATE, ROLE_LEADE
 
 /* In any case of letters. An unknown or empty level is weak, never an error. */
 read_level read_level_of(rq_bytes text);
+const char *read_level_name(read_level level);
+
+/* For a read that names no level, outside of a transaction. Zeroed: weak, like any other request. */
+typedef struct read_default {
+        bool is_set;
+        read_level level;
+        int64_t freshness_ns; /* 0: no limit */
+} read_default;
+
+/* Applies a request's X-Rq-Read-Level and X-Rq-Read-Freshness, each empty if absent, to the node's default. A level
+ * replaces both settings. False: a value is invalid. */
+bool read_default_override(read_default *d, rq_bytes level, rq_bytes freshness);
 
 /* What a level comes to on this node. AUTO is none on a learner, and weak elsewhere. NONE with a
  * bound on staleness comes back as LINEARIZABLE, which is always fresh enough. The bound goes

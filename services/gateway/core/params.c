@@ -63,6 +63,8 @@ static const struct param {
         { "token", FLAG, FIELD(token), -1 },
         { "freshness_strict", FLAG, FIELD(freshness_strict), -1 },
         { "noleader", FLAG, FIELD(noleader), -1 },
+        { "local", FLAG, FIELD(local), -1 },
+        { "noprobe", FLAG, FIELD(noprobe), -1 },
         { "queue", FLAG, FIELD(queue), -1 },
         { "wait", FLAG, FIELD(wait), -1 },
         { "write", FLAG, FIELD(write), -1 },
@@ -86,6 +88,16 @@ uint32_t params_key_seconds(const params *p) {
         const int64_t second_ns = 1000000000, most_s = 24 * 3600;
         const int64_t seconds = p->key_timeout_ns / second_ns + (p->key_timeout_ns % second_ns > 0);
         return seconds <= 0 ? 0 : (uint32_t) (seconds < most_s ? seconds : most_s);
+}
+
+void params_use_read_default(params *p) {
+        if (!p->read_default.is_set || p->transaction || p->has_as_of || p->has_branch)
+                return;
+        p->level = rq_bytes_text(read_level_name(p->read_default.level));
+        if (!p->has_freshness) {
+                p->freshness_ns = p->read_default.freshness_ns;
+                p->has_freshness = p->freshness_ns > 0;
+        }
 }
 
 const char *params_name_at(size_t index) { return index < TABLE_COUNT ? table[index].name : NULL; }

@@ -9,13 +9,14 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "core/consistency.h"
 
 enum { PARAMS_UNKNOWN_MAX = 8 };
 
 typedef struct params {
         bool pretty, timings, transaction, associative, blob_array, qualify_columns, raft_index, token, typed;
         bool freshness_strict, once, row_ids_only, noleader, queue, wait, write, redirect, sync, nonvoters, vacuum;
-        bool concurrent, exclusive, force;
+        bool concurrent, exclusive, force, local, noprobe;
         bool compress, only, strict, has_as_of, has_branch;
         bool has_q, has_session, has_key, has_null, has_freshness, has_timeout, has_linearizable_timeout;
         /* Decoded, and inside the parsed text; empty if absent. */
@@ -27,6 +28,7 @@ typedef struct params {
         /* Not of the query either: the name in the base URL or in X-Namespace; empty: none. */
         rq_bytes database_name;
         uint64_t database;                   /* its number (cluster/database_names.h); 0: the default database */
+        read_default read_default;           /* of the node and the headers; not set if `level` is given */
         uint64_t given;                      /* for params_find_other() */
         int64_t timeout_ns, freshness_ns, db_timeout_ns, linearizable_timeout_ns, key_timeout_ns;
         int64_t retries, trailing_logs;
@@ -53,6 +55,9 @@ bool params_key_means_database(rq_bytes key);
 
 /* A known parameter that is given and is not among these names, which end with NULL. NULL: there is none. */
 const char *params_find_other(const params *p, const char *const *names);
+
+/* For a read outside of a transaction: takes `level` and `freshness` from read_default, unless they are given. */
+void params_use_read_default(params *p);
 
 /* How long the Idempotency-Key is to be known, in seconds; 0: as long as others. */
 uint32_t params_key_seconds(const params *p);

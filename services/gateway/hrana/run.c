@@ -514,6 +514,8 @@ void hrana_run_start(hrana_run *run, const hrana_request *request) {
         if (run->memory != NULL)
                 run->memory->request++;
         run->failed = run->undone = run->work.no_memory = false;
+        run->work.only_reads = run->work.client->params.read_default.is_set &&
+                               !hrana_request_writes(run->stream, request);
         run->refusal = 0;
         run->step = 0;
         run->answer.size = run->errors.size = 0;

@@ -282,6 +282,8 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         operation *op = ex->op;
         ex->params = client->params;
         ex->params.transaction = c->all_or_nothing;
+        if (c->is_plain_read)
+                params_use_read_default(&ex->params);
         exchange_permit_as(ex, client);
         ex->may_read_answers |= c->reads_records;
         ex->may_write &= !c->reads_only;

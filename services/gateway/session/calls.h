@@ -31,6 +31,7 @@ typedef struct call {
         sql_begin_mode mode;   /* of the BEGIN that has started its transaction */
         bool writes;           /* CALL_BEGIN: the transaction is meant to write (cluster/writers.h) */
         bool may_be_read;      /* CALL_REQUEST: by the first words of all statements (core/sql_hint.h) */
+        bool is_plain_read;    /* CALL_REQUEST: the default consistency level of reads applies */
         bool describe;         /* describes the statements, and runs none of them */
         bool reads_only;       /* writes are refused, as in a read-only transaction */
         bool is_setting;       /* CALL_REQUEST: its only statement is a PRAGMA that makes a setting */

@@ -274,6 +274,7 @@ static void fill_call(session_work *w, call *c) {
         c->buffer = &w->statements;
         c->typed = w->protocol->typed;
         c->key = w->key;
+        c->is_plain_read = w->only_reads && !w->has_url && c->kind == CALL_REQUEST && c->may_be_read;
         c->in_session = needs_state(w, c);
         c->session = rq_bytes_text(s->state);
 }

@@ -56,6 +56,7 @@ struct session_work {
         exchange *client;
         rq_bytes key;            /* the idempotency key of its only call; empty: none */
         bool has_url;            /* the session outlives its client's streams; named.c sets it */
+        bool only_reads;         /* the current request writes nothing, so the default level of reads may apply */
         response_share share;    /* its public fields */
 
         /* The protocol may read these. */

@@ -70,6 +70,7 @@ rq_err gateway_config_check(const rq_config *config, char *const *argv, rq_buf *
 
 rq_err gateway_config_read(const rq_config *config, gateway_config *ret_config) {
         const uint32_t connections = connections_max(config);
+        const read_level level = read_level_of(rq_bytes_text(rq_config_string(config, "read-level")));
         gateway_config c = {
                 .http_place = {
                         .addresses = rq_config_string(config, "http-addr"),
@@ -82,6 +83,9 @@ rq_err gateway_config_read(const rq_config *config, gateway_config *ret_config) 
                 .self_url = rq_config_string(config, "http-self-url"),
                 .auth_file = rq_config_string(config, "auth"),
                 .access_staleness_us = (uint64_t) rq_config_duration_us(config, "access-staleness"),
+                .read_default = { .is_set = level != READ_WEAK, .level = level,
+                                  .freshness_ns = rq_config_duration_us(config, "read-freshness") * 1000 },
+                .data_dir = rq_config_data_dir(config),
                 .discovers = rq_config_string(config, "disco-mode")[0] != '\0',
                 .sends_changes = rq_config_string(config, "cdc-config")[0] != '\0',
                 .has_backups = rq_config_string(config, "auto-backup")[0] != '\0',

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "config/config.h"
+#include "core/consistency.h"
 #include "server/http_listen.h"
 #include "tls/tls.h"
 
@@ -16,6 +17,8 @@ typedef struct gateway_config {
         const char *self_url;    /* where clients reach this very node; "": not known */
         const char *auth_file;   /* "": no users */
         uint64_t access_staleness_us;
+        read_default read_default;
+        const char *data_dir;    /* NULL: nothing is stored */
         const char *database_domain; /* the host NAME.DOMAIN selects a database; "": no host does */
         const char *join_as;     /* one of the users; "": nobody */
         const char *http_adv_addr, *http_allow_origin, *raft_adv_addr, *node_id, *extensions_path;
