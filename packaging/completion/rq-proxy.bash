@@ -13,10 +13,14 @@ _rq_proxy() {
   -buffer-dir) how=(-d) ;;
   -unix-group) how=(-g) ;;
   -log-level) how=(-W 'debug info warn error') ;;
+  -local-reads) how=(-W 'on off auto') ;;
+  -read-level) how=(-W 'none auto weak linearizable') ;;
+  -idle-probe-interval | -read-freshness) how=(-W '') ;;
   -log-format) how=(-W 'plain json') ;;
   -nodes | -listen | -user | -server-name | -database | -database-domain | -cluster-id | -timeout | -probe-timeout | -unix-mode) how=(-W '') ;;
   *)
     how=(-W '-nodes -listen -user -password-file -ca-cert -server-name -node-cert -node-key -cert -key -cluster-id -timeout
+      -idle-probe-interval -local-reads -read-level -read-freshness
       -database -database-domain -probe-timeout -buffer-dir -unix-mode -unix-group -log-level -log-format --check-config --version --help') ;;
   esac
   if [[ ${how[0]} == -[fd] ]]; then compopt -o filenames 2>/dev/null; fi

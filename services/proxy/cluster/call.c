@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/call_body.h"
+#include "cluster/site.h"
 #include "core/header_lines.h"
 #include "core/json_peek.h"
 #include "core/query.h"
@@ -17,6 +18,7 @@ enum {
         GRACE_US           = 2 * 1000 * 1000,  /* past the time limit, so that a node's own error comes first */
         CLOCK_MARGIN_US    = 10 * 1000 * 1000, /* covers the grace, and the 5 s by which nodes' clocks may differ */
         LOOKUP_WAIT_US     = 2 * 1000 * 1000,  /* a status request is not kept waiting while no node responds */
+        LOCAL_WAIT_US      = 1000 * 1000,      /* of a read at a near node that cannot catch up */
         ATTEMPTS_MAX       = 60000,            /* X-Rq-Attempt has 16 bits */
 };
 #define MALFORMED_DEADLINE UINT64_MAX /* a node refuses it */
@@ -216,6 +218,7 @@ static rq_err send_to(call *c, node *n) {
                 c->cluster_deadline_us = cluster_deadline_of(c, n);
         const request_head head = {
                 .method = request->method, .target = request->target, .fields = request->fields,
+                .defaults = request->has_no_position ? (rq_bytes) {0} : rq_buf_bytes(&c->p->config->read_default),
                 .host = node_url_authority(&n->url),
                 .position = request->has_no_position ? NULL : &c->p->nodes->lineage, .database = c->database,
                 .key = c->key_owner == KEY_OF_PROXY ? c->key : NULL,
@@ -235,6 +238,7 @@ static rq_err send_to(call *c, node *n) {
                 return r;
         call_enter(c, CALL_AWAITS_HEAD);
         n->requests++;
+        n->used_us = c->started_us;
         c->p->counters.retries += c->attempts++ > 0;
         return RQ_OK;
 }
@@ -283,7 +287,9 @@ static int try_send(call *c, uint64_t now_us) {
                 c->request.node = c->p->calls->queue_node;
                 insists = c->last.error != ERROR_STOPPING && c->retry.refused == 0;
         }
-        int slot = roster_choose(&all->roster, c->request.node, insists, excluded);
+        int slot = c->request.is_local_read ? roster_choose_near(&all->roster, excluded) : ROSTER_WAIT;
+        if (slot < 0)
+                slot = roster_choose(&all->roster, c->request.node, insists, excluded);
         if (slot == ROSTER_LOST && !c->request.pinned)
                 slot = roster_choose(&all->roster, NODE_ANY, false, excluded);
         if (slot >= 0) {
@@ -331,6 +337,11 @@ static bool should_leave_node(const call *c, uint64_t now_us) {
                 return true;
         if (is_irreplaceable)
                 return false;
+        /* Without a leader, a near node never gets a write that the read waits for. */
+        if (c->request.is_local_read && n->is_near && n->serves_reads)
+                return roster_is_superseded(r, c->slot) && now_us - c->started_us > LOCAL_WAIT_US;
+        if (c->request.is_local_read && is_gone && roster_choose_near(r, 0) >= 0)
+                return true;
         if (c->request.mode == RETRY_LOOKUP) /* an unready node's response is as good as any */
                 return is_gone && roster_is_lost(r, c->slot);
         if (c->node == c->request.node || c->request.mode == RETRY_ONCE)
@@ -354,7 +365,19 @@ static void end_wait_for_connection(call *c) {
                                                text)));
 }
 
+/* Whether current results of all probes could get the call to a better node. Streams wait by nature. */
+static bool is_kept_waiting(const call *c, uint64_t now_us) {
+        if (c->state == CALL_NEEDS_NODE)
+                return c->handlers != NULL;
+        if (c->state > CALL_AWAITS_HEAD || (is_sent(c) && (c->request.is_patient || c->request.flow == CALL_CHANGES)))
+                return false;
+        const roster_node *n = node_health(node_of(c));
+        return !(n->is_near && n->state == NODE_HEALTHY) && now_us - c->started_us > site_probe_timeout_us(node_of(c));
+}
+
 static void review(call *c, uint64_t now_us) {
+        if (is_kept_waiting(c, now_us))
+                nodes_hurry(c->p->nodes);
         if ((c->upstream != NULL || c->state == CALL_NEEDS_CONNECTION) && should_leave_node(c, now_us)) {
                 abandon(c, node_of(c)->problem);
                 return;

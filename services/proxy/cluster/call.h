@@ -28,6 +28,7 @@ typedef struct call_request {
         bool has_no_position; /* the endpoint takes no min_index */
         bool searches;        /* it refers to state on a node that is not known, so 404 leads to the next node */
         bool needs_slot, only_reads, is_ending; /* see `retry` */
+        bool is_local_read;   /* a near node gets it, while that serves reads (site.h) */
         bool is_queued;       /* goes to the node that got the last such request, which keeps them in order */
         bool ends_transaction_if_lost; /* the caller then rolls back, so the outcome is known */
         bool is_first_commit; /* no earlier request has tried to commit its transaction */

@@ -1,14 +1,18 @@
 #include "cluster/members.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "cluster/site.h"
 
 enum {
         TICK_US             = 100 * 1000,
         INTERVAL_US         = 5 * 1000 * 1000,
         CHANGED_INTERVAL_US = 1000 * 1000,      /* after a node's state has changed */
         DENIED_INTERVAL_US  = 60 * 1000 * 1000, /* each refusal is in the node's log */
+        METERED_FACTOR      = 10,               /* times -idle-probe-interval, a distant node is asked */
+        VOTER_SLOTS         = 16,               /* read replicas leave these free */
 };
 
 struct members {
@@ -54,11 +58,24 @@ static bool is_covered(const nodes *all, const char *name, const node_url *url) 
         return false;
 }
 
+static bool is_voter(json_t *member) { return !json_is_false(json_object_get(member, "voter")); }
+
+static void note_role(nodes *all, json_t *member) {
+        for (unsigned slot = 0; slot < all->roster.slot_count; slot++) {
+                node *n = all->at[slot];
+                if (n != NULL && !n->is_listed && strcmp(n->name, text_of(member, "id")) == 0)
+                        n->is_replica = !is_voter(member);
+        }
+}
+
 static void add_member(members *m, json_t *member, json_t *problems) {
         const char *name = text_of(member, "id"), *address = text_of(member, "api_addr");
         node_url url;
         if (json_is_true(json_object_get(member, "leader")))
                 (void) snprintf(m->all->leader_name, sizeof m->all->leader_name, "%s", name);
+        note_role(m->all, member);
+        if (!is_voter(member) && __builtin_popcountll(roster_all(&m->all->roster)) >= ROSTER_SLOTS - VOTER_SLOTS)
+                return;
         if (address[0] == '\0') /* a witness, or unreachable for now */
                 return;
         const char *why = node_url_parse(rq_bytes_text(address), false, &url);
@@ -66,7 +83,7 @@ static void add_member(members *m, json_t *member, json_t *problems) {
                 why = node_url_check_advertised(&url, &m->source);
         if (is_covered(m->all, name, why == NULL ? &url : NULL))
                 return;
-        if (why == NULL && nodes_add(m->all, &url, name) < 0)
+        if (why == NULL && nodes_add(m->all, &url, name, !is_voter(member)) < 0)
                 why = "the proxy uses at most 64 addresses";
         if (why == NULL)
                 rq_log_info("Discovered member %s at %s", name, url.text);
@@ -122,6 +139,9 @@ static void on_response(void *arg, const upstream_failure *failure) {
 
 /* A node that is cut off may have an outdated list. A draining one knows its leader. NULL: none can be asked. */
 static node *choose_source(nodes *all) {
+        const int near = roster_choose_near(&all->roster, 0);
+        if (near >= 0 && all->roster.nodes[near].state == NODE_HEALTHY)
+                return all->at[near];
         if (roster_healthy_count(&all->roster) > 0)
                 return all->at[roster_choose(&all->roster, NODE_ANY, false, 0)];
         for (unsigned slot = 0; slot < all->roster.slot_count; slot++)
@@ -141,12 +161,17 @@ static void on_timer(void *arg) {
                 return;
         fetch_cancel(&m->request);
         node *n = m->asked_us == 0 || now_us - m->asked_us >= interval_us ? choose_source(all) : NULL;
-        if (n == NULL)
+        if (n == NULL || (m->asked_us != 0 && m->changes == all->changes && site_saves_probes(n) &&
+                          now_us - m->asked_us < METERED_FACTOR * all->config->idle_probe_interval_us))
                 return;
+        char target[48];
+        /* A site has no use for other sites' replicas. Without noprobe, the node would ping every member. */
+        (void) snprintf(target, sizeof target, "/nodes?ver=2%s%s", all->is_at_site ? "" : "&nonvoters",
+                        n->tells_role ? "&noprobe" : "");
         m->asked_us = now_us;
         m->changes = all->changes;
         m->source = n->url;
-        (void) fetch_start(&m->request, all->config, &n->pool, &n->url, "/nodes?ver=2&nonvoters"); /* else next time */
+        (void) fetch_start(&m->request, all->config, &n->pool, &n->url, target); /* else next time */
 }
 
 rq_err members_new(nodes *all, members **ret_members) {

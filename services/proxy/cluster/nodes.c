@@ -5,21 +5,26 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/hex.h"
+#include "cluster/local_read.h"
+#include "cluster/site.h"
 #include "core/header_lines.h"
 #include "core/query.h"
 #include "core/released_texts.h"
+#include "error_code.h"
 #include "server/fields.h"
+#include "share/quota.h"
 
 enum {
-        PROBE_INTERVAL_US    = 250 * 1000,
         HURRIED_INTERVAL_US  = 50 * 1000,       /* after a node has failed, until the cluster has settled */
         HURRY_US             = 3 * 1000 * 1000,
         REJECTED_INTERVAL_US = 2 * 1000 * 1000, /* a wrong password must not trigger the node's rate limit */
         OVERDUE_FACTOR       = 3,               /* times the probe timeout, a silent probe is replaced */
         RESOLVE_INTERVAL_US  = 1000 * 1000,
         STUCK_US             = 5 * 1000 * 1000, /* longer than an election */
+        WAITING_US           = 1000 * 1000,     /* how long nodes_hurry() lasts */
         IDLE_CONNECTION_US   = 30 * 1000 * 1000,
 };
 
@@ -30,6 +35,8 @@ static void log_change(const node *n, node_state before, node_state state) {
                 rq_log_info("Node %s is healthy", n->url.text);
         else if (state == NODE_REJECTED && !n->is_retired)
                 rq_log_warning("Node %s is not used: %s", n->url.text, n->problem);
+        else if (state == NODE_STANDBY)
+                rq_log_debug("Node %s is on standby", n->url.text);
         else if (state != NODE_UNVERIFIED || before != NODE_UNVERIFIED)
                 rq_log_notice("Node %s is %s: %s", n->url.text, node_state_name(state), n->problem);
 }
@@ -58,13 +65,16 @@ static void report(node *n, node_state state, bool leads, const char *format, ..
         (void) vsnprintf(n->problem, sizeof n->problem, format, args);
         va_end(args);
         roster_report(&all->roster, n->slot, state, leads, n->probe_started_us, now_us);
+        all->roster.nodes[n->slot].serves_reads = state == NODE_HEALTHY ||
+                                                  (state == NODE_UNREADY && n->lacks_only_leader);
         if (state != before) {
                 all->changes++;
                 log_change(n, before, state);
                 if (all->revised_us != 0) /* the node that was asked last may have been cut off before a revocation */
                         all->revised_us = now_us;
         }
-        if (state != before && before == NODE_HEALTHY) {
+        if (state != before && before == NODE_HEALTHY && state != NODE_STANDBY) {
+                all->unhealthy_us = now_us;
                 all->hurry_until_us = now_us + HURRY_US;
                 probe_others(n);
         }
@@ -151,6 +161,15 @@ static rq_bytes reason_of(const fetch *f) {
 
 static void start_request(node *n, enum probe_step step);
 
+/* The node serves requests. A check of its local reads does not show whether it has a leader, but its headers do. */
+static void report_serving(node *n) {
+        n->lacks_only_leader = n->is_probed_locally && n->leader_key == 0;
+        if (n->lacks_only_leader)
+                report(n, NODE_UNREADY, false, "it has no leader, and serves only local reads");
+        else
+                report(n, NODE_HEALTHY, n->leads, "%s", "");
+}
+
 /* Reports the result of a verified node's readiness check, or starts the probe's next step. The check is a read, which
  * waits behind heavy queries. The node then calls itself busy, but a hanging service looks the same. */
 static void report_readiness(node *n, bool leads) {
@@ -160,11 +179,14 @@ static void report_readiness(node *n, bool leads) {
         n->leads = leads;
         if (n->all->on_verified != NULL)
                 n->all->on_verified(n->all->verified_arg, rq_buf_bytes(&n->probe.lines));
-        if (n->vote.is_ready) {
-                report(n, NODE_HEALTHY, leads, "%s", "");
+        n->lacks_only_leader = !n->is_replica &&
+                               error_code_parse(header_value(rq_buf_bytes(&n->probe.lines), "x-rq-error")) ==
+                                       ERROR_NO_LEADER;
+        if (n->probe.status == 200) {
+                report_serving(n);
         } else if (rq_bytes_equal(health, rq_bytes_text("busy"))) {
                 if (!n->is_overdue)
-                        rq_timer_set(&n->timer, n->all->config->probe_timeout_us);
+                        rq_timer_set(&n->timer, site_probe_timeout_us(n));
                 start_request(n, PROBE_SERVICES);
         } else {
                 report(n, rq_bytes_equal(health, rq_bytes_text("draining")) ? NODE_DRAINING : NODE_UNREADY, false,
@@ -176,7 +198,7 @@ static void report_readiness(node *n, bool leads) {
 static void report_services(node *n) {
         json_t *store = json_loadb((const char *) n->probe.body.data, n->probe.body.size, 0, NULL);
         if (json_object_get(json_object_get(store, "raft"), "term") != NULL && json_object_get(store, "queues") != NULL)
-                report(n, NODE_HEALTHY, n->leads, "%s", "");
+                report_serving(n);
         else
                 report(n, NODE_UNREADY, false, "its health check could not read the database in time");
         json_decref(store);
@@ -190,9 +212,10 @@ static void end_probe(node *n) {
         if (n->probe.upstream != NULL) /* its next step has started */
                 return;
         n->step = PROBE_IDLE;
-        probe_soon(n, state == NODE_REJECTED && n->probe.status == 401 ? REJECTED_INTERVAL_US
-                      : is_hurried                                     ? HURRIED_INTERVAL_US
-                                                                       : PROBE_INTERVAL_US);
+        const uint64_t usual_us = state == NODE_REJECTED && n->probe.status == 401 ? REJECTED_INTERVAL_US
+                                  : is_hurried                                     ? HURRIED_INTERVAL_US
+                                                                                   : PROBE_INTERVAL_US;
+        probe_soon(n, site_probe_interval_us(n, usual_us));
 }
 
 static void use_address(node *n, size_t index) {
@@ -216,10 +239,13 @@ static void forget_identity(node *n) {
 static void start_request(node *n, enum probe_step step) {
         char target[64];
         (void) snprintf(target, sizeof target, "/status?key=store%s", step == PROBE_IDENTITY ? ".raft" : "");
-        /* The node gives up first, so that a gateway that waits for a leader does not count as silent. */
-        if (step == PROBE_READINESS)
-                (void) snprintf(target, sizeof target, "/readyz?timeout=%" PRIu64 "ms",
-                                n->all->config->probe_timeout_us * 3 / 5000);
+        if (step == PROBE_READINESS) {
+                /* The usual check of a near node would cross its uplink. */
+                n->is_probed_locally = node_health(n)->is_near && n->tells_role && !n->leads;
+                /* The node gives up first, so that a gateway that waits for a leader does not count as silent. */
+                (void) snprintf(target, sizeof target, "/readyz?timeout=%" PRIu64 "ms%s",
+                                site_probe_timeout_us(n) * 3 / 5000, n->is_probed_locally ? "&local" : "");
+        }
         n->step = step;
         n->probe.status = 0;
         const rq_err r = fetch_start(&n->probe, n->all->config, &n->pool, &n->url, target);
@@ -267,6 +293,20 @@ static bool read_identity_headers(node *n, rq_bytes lines) {
         for (rq_bytes rest = header_value(lines, "x-rq-features"); has_clock && rest.size > 0;)
                 n->has_deadlines |= rq_bytes_equal(field_trim(field_take(&rest, ',')), rq_bytes_text("deadlines"));
         return true;
+}
+
+/* A near node is the first to tell of a new leader, while the distant ones are seldom probed. */
+static void read_site_headers(node *n, rq_bytes lines) {
+        const rq_bytes role = header_value(lines, "x-rq-role"), leader = header_value(lines, "x-rq-leader");
+        const uint64_t leader_key = leader.size > 0 ? quota_owner_of(leader) : 0;
+        n->tells_role = role.size > 0;
+        if (n->tells_role || n->is_listed)
+                n->is_replica = rq_bytes_equal(role, rq_bytes_text("replica"));
+        n->reads_locally = local_read_allows(header_value(lines, "x-rq-read-level"));
+        if (RQ_TAKE(n->leader_key, leader_key) != leader_key && node_health(n)->is_near)
+                probe_others(n);
+        n->vote.is_ready &= !n->is_probed_locally || leader_key != 0;
+        site_update(n->all);
 }
 
 static rq_bytes text_of(json_t *object, const char *key) {
@@ -337,6 +377,7 @@ static void on_readiness(node *n) {
                 judge_refusal(n);
         } else if (read_identity_headers(n, lines)) {
                 n->has_vote = true;
+                read_site_headers(n, lines);
                 if (verify(n)) {
                         reconcile_clock(n);
                         report_readiness(n, rq_bytes_equal(header_value(lines, "x-rq-node"),
@@ -429,12 +470,13 @@ static void on_resolved(void *arg, const resolved *result) {
 }
 
 static void start_probe(node *n) {
-        const uint64_t now_us = rq_clock_mono_us();
+        const uint64_t now_us = rq_clock_mono_us(),
+                       idle_us = IDLE_CONNECTION_US + n->all->config->idle_probe_interval_us;
         n->probe_started_us = now_us;
         n->is_overdue = false;
-        rq_timer_set(&n->timer, n->all->config->probe_timeout_us);
-        if (now_us > IDLE_CONNECTION_US)
-                upstream_pool_close_idle(&n->pool, now_us - IDLE_CONNECTION_US);
+        rq_timer_set(&n->timer, site_probe_timeout_us(n));
+        if (now_us > idle_us)
+                upstream_pool_close_idle(&n->pool, now_us - idle_us);
         if (roster_healthy_count(&n->all->roster) > 0)
                 n->useful_us = now_us;
         if (!n->is_literal && (!is_reachable(n) || is_stuck(n)) && n->resolver == NULL &&
@@ -446,6 +488,14 @@ static void start_probe(node *n) {
                 n->step = PROBE_READINESS;
         else
                 end_probe(n);
+}
+
+static void rest(node *n) {
+        if (node_health(n)->state != NODE_STANDBY) {
+                n->has_vote = false;
+                report(n, NODE_STANDBY, false, "%s", "");
+        }
+        rq_timer_set(&n->timer, PROBE_INTERVAL_US);
 }
 
 static void destroy(node *n) {
@@ -460,11 +510,13 @@ static void destroy(node *n) {
 
 static void on_timer(void *arg) {
         node *n = arg;
-        const uint64_t timeout_us = n->all->config->probe_timeout_us;
+        const uint64_t timeout_us = site_probe_timeout_us(n);
         if (n->is_retired && n->pool.busy_count == 0 && n->pool.tickets.count == 0) {
                 destroy(n);
         } else if (n->is_retired) {
                 rq_timer_set(&n->timer, PROBE_INTERVAL_US);
+        } else if (n->step == PROBE_IDLE && site_lets_rest(n)) {
+                rest(n);
         } else if (n->step != PROBE_IDLE && !n->is_overdue) {
                 n->is_overdue = n->was_probed = true;
                 n->all->roster.nodes[n->slot].is_in_grace = is_reachable(n);
@@ -475,12 +527,12 @@ static void on_timer(void *arg) {
         } else if (n->step != PROBE_IDLE && node_health(n)->is_in_grace) {
                 n->all->roster.nodes[n->slot].is_in_grace = false;
                 rq_timer_set(&n->timer, (OVERDUE_FACTOR - 2) * timeout_us);
+        } else if (n->step != PROBE_IDLE) {
+                fetch_cancel(&n->probe);
+                forget_identity(n);
+                (void) give_up_address(n);
+                end_probe(n);
         } else {
-                if (n->step != PROBE_IDLE) {
-                        fetch_cancel(&n->probe);
-                        forget_identity(n);
-                        (void) give_up_address(n);
-                }
                 start_probe(n);
         }
 }
@@ -489,9 +541,18 @@ static void on_timer(void *arg) {
 
 void node_suspect(node *n) { probe_soon(n, HURRIED_INTERVAL_US / 2); }
 
+void nodes_hurry(nodes *all) {
+        const uint64_t now_us = rq_clock_mono_us();
+        if (RQ_TAKE(all->waiting_until_us, now_us + WAITING_US) > now_us)
+                return;
+        for (unsigned slot = 0; slot < all->roster.slot_count; slot++)
+                if (all->at[slot] != NULL && site_saves_probes(all->at[slot]))
+                        probe_soon(all->at[slot], site_probe_interval_us(all->at[slot], PROBE_INTERVAL_US));
+}
+
 static void on_closed(void *arg) { node_suspect(arg); }
 
-static rq_err add(nodes *all, const node_url *url, const char *name, bool is_listed) {
+static rq_err add(nodes *all, const node_url *url, const char *name, bool is_listed, bool is_replica) {
         node *n = calloc(1, sizeof *n);
         if (n == NULL)
                 return RQ_ENOMEM;
@@ -504,6 +565,8 @@ static rq_err add(nodes *all, const node_url *url, const char *name, bool is_lis
         n->all = all;
         n->url = *url;
         n->is_listed = is_listed;
+        n->is_replica = is_replica;
+        site_update(all);
         (void) snprintf(n->name, sizeof n->name, "%s", name);
         n->probe = (fetch) { .on_done = on_probe_done, .arg = n };
         n->pool = (upstream_pool) { .loop = all->loop, .tls = url->is_tls ? &all->tls : NULL, .host = n->url.host,
@@ -521,7 +584,9 @@ static rq_err add(nodes *all, const node_url *url, const char *name, bool is_lis
         return r;
 }
 
-rq_err nodes_add(nodes *all, const node_url *url, const char *name) { return add(all, url, name, false); }
+rq_err nodes_add(nodes *all, const node_url *url, const char *name, bool is_replica) {
+        return add(all, url, name, false, is_replica);
+}
 
 void node_retire(node *n) {
         n->is_retired = true;
@@ -541,7 +606,7 @@ rq_err nodes_new(rq_loop *loop, const proxy_config *config, rq_tls *tls, size_t 
         all->lineage.own.cluster = config->cluster_id;
         rq_err r = tls != NULL ? transport_tls_init(&all->tls, loop, tls) : RQ_OK;
         for (size_t i = 0; i < config->node_count && r >= 0; i++)
-                r = add(all, &config->nodes[i], "", true);
+                r = add(all, &config->nodes[i], "", true, false);
         if (r < 0) {
                 (void) nodes_free(all);
                 return r;

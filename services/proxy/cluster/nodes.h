@@ -21,7 +21,11 @@ typedef struct node {
         char name[NODE_NAME_BYTES];   /* the member's id; "": not known */
         char problem[NODE_PROBLEM_BYTES]; /* why it is not healthy */
         upstream_pool pool;
-        uint64_t requests;
+        uint64_t requests, used_us;   /* used_us: when it got the last one */
+        bool is_replica;
+        bool tells_role;              /* it runs version 0.7 or later, and knows /readyz?local and /nodes?noprobe */
+        bool reads_locally;           /* by its -read-level */
+        uint64_t leader_key;          /* a hash of its leader's id; 0: it knows none */
         bool has_deadlines;           /* all members support deadlines and fences */
         bool has_all_codes;           /* it runs version 0.5 or later */
         uint64_t clock_offset_us;     /* cluster time minus monotonic time */
@@ -39,6 +43,8 @@ typedef struct node {
         enum probe_step { PROBE_IDLE, PROBE_READINESS, PROBE_IDENTITY, PROBE_SERVICES } step;
         uint64_t probe_started_us;
         bool is_overdue;
+        bool is_probed_locally;       /* by /readyz?local */
+        bool lacks_only_leader;       /* by the last readiness check */
         bool leads;                   /* by the last readiness check */
         bool was_probed;              /* at all of its addresses */
         bool has_vote;                /* since it last failed to respond */
@@ -59,6 +65,9 @@ struct nodes {
         uint64_t revised_us;          /* when credentials or databases may last have been lost; 0: never */
         uint64_t ready_clock_offset_us; /* of the last node that was ready; 0: none */
         uint64_t hurry_until_us;
+        uint64_t waiting_until_us;    /* nodes_hurry() */
+        uint64_t unhealthy_us;        /* when a node last stopped being healthy */
+        bool is_at_site;              /* site.h */
         void (*on_probed)(void *arg); /* after each result */
         void *arg;
         void (*on_verified)(void *arg, rq_bytes lines); /* gets the header lines of a member's probe */
@@ -72,12 +81,15 @@ rq_err nodes_new(rq_loop *loop, const proxy_config *config, rq_tls *tls, size_t 
 nodes *nodes_free(nodes *all);
 
 /* Adds a discovered node. Errors: RQ_EFULL, RQ_ENOMEM. */
-rq_err nodes_add(nodes *all, const node_url *url, const char *name);
+rq_err nodes_add(nodes *all, const node_url *url, const char *name, bool is_replica);
 /* For a discovered node that is no member any more. */
 void node_retire(node *n);
 
 /* A request has met a failure: probes the node without waiting for the interval. */
 void node_suspect(node *n);
+
+/* A request is kept waiting: for a moment, probes even the nodes that site.h saves probes on. */
+void nodes_hurry(nodes *all);
 
 static inline const roster_node *node_health(const node *n) { return &n->all->roster.nodes[n->slot]; }
 

@@ -2,7 +2,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "cluster/nodes.h"
+#include "cluster/site.h"
 #include "core/header_lines.h"
 #include "core/json_peek.h"
 #include "core/query.h"
@@ -67,12 +67,15 @@ static rq_err start_check(check *free_check, credential *c) {
         static const call_handlers handlers = { .on_response = on_checked };
         RQ_CLEANUP(rq_buf_done) rq_buf target = {0};
         const uint64_t now_us = rq_clock_mono_us();
+        /* A site checks at its near node, whose probes announce a revocation again once that has applied it. */
+        const bool is_local = free_check->all->p->nodes->is_at_site;
         rq_err r = rq_buf_append_bytes(&target, rq_buf_bytes(&c->base));
         if (r >= 0)
-                r = rq_buf_append_text(&target, "/v3/pipeline");
+                r = rq_buf_append_text(&target, is_local ? "/v3/pipeline?level=none" : "/v3/pipeline");
         const call_request request = {
                 .method = "POST", .target = rq_buf_bytes(&target), .fields = rq_buf_bytes(&c->fields),
                 .body = rq_bytes_text("{\"requests\":[]}"), .mode = RETRY_READ, .node = NODE_ANY, .owner = ~c->owner,
+                .is_local_read = is_local,
         };
         if (r >= 0)
                 r = call_start(free_check->all->p, &request, &handlers, free_check, &free_check->call);

@@ -55,11 +55,11 @@ static char *put_target(char *p, const request_head *head, bool *ret_has_own_epo
 rq_err request_head_write(const request_head *head, rq_buf *out, bool *ret_has_own_epoch) {
         out->size = 0;
         const rq_err r = rq_buf_reserve(out, strlen(head->method) + head->target.size + head->fields.size +
-                                                     strlen(head->host) + ADDED_BYTES_MAX);
+                                                     head->defaults.size + strlen(head->host) + ADDED_BYTES_MAX);
         if (r < 0)
                 return r;
         char *p = put_target(put(put((char *) out->data, head->method), " "), head, ret_has_own_epoch);
-        p = put_bytes(put(p, " HTTP/1.1\r\n"), head->fields);
+        p = put_bytes(put_bytes(put(p, " HTTP/1.1\r\n"), head->defaults), head->fields);
         p = put(put(put(p, "Host: "), head->host), "\r\n");
         if (head->key != NULL)
                 p = put(put(put(p, "Idempotency-Key: "), head->key), "\r\n");

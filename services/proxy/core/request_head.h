@@ -10,6 +10,7 @@ enum { REQUEST_KEY_BYTES = RQ_UUID_TEXT_BYTES, REQUEST_KEY_RANDOM_BYTES = 10 };
 typedef struct request_head {
         const char *method;
         rq_bytes target, fields;  /* the client's */
+        rq_bytes defaults;        /* header lines that the client's override */
         const char *host;         /* the node's authority; the fields have no Host */
         const lineage *position;  /* for min_index; NULL: the endpoint takes none */
         uint64_t database;        /* whose position, as from traffic_database_key() */

@@ -4,7 +4,7 @@ const char *node_state_name(node_state state) {
         static const char *const names[] = {
                 [NODE_UNVERIFIED] = "unverified", [NODE_HEALTHY] = "healthy", [NODE_DRAINING] = "draining",
                 [NODE_UNREADY] = "unready", [NODE_SILENT] = "silent", [NODE_DOWN] = "down",
-                [NODE_REJECTED] = "rejected",
+                [NODE_REJECTED] = "rejected", [NODE_STANDBY] = "standby",
         };
         return names[state];
 }
@@ -83,6 +83,13 @@ unsigned roster_healthy_count(const roster *r) {
         for (unsigned slot = 0; slot < r->slot_count; slot++)
                 count += r->nodes[slot].state == NODE_HEALTHY;
         return count;
+}
+
+int roster_choose_near(const roster *r, slot_set excluded) {
+        for (unsigned slot = 0; slot < r->slot_count; slot++)
+                if (r->nodes[slot].is_near && r->nodes[slot].serves_reads && (excluded >> slot & 1) == 0)
+                        return (int) slot;
+        return ROSTER_WAIT;
 }
 
 static int choose_any(roster *r, slot_set excluded) {

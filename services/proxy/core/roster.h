@@ -21,12 +21,15 @@ typedef enum node_state {
         NODE_SILENT,     /* did not respond in time */
         NODE_DOWN,       /* cannot be connected to */
         NODE_REJECTED,   /* of another cluster, with a wrong certificate, or removed */
+        NODE_STANDBY,    /* a discovered read replica, which is not probed while other nodes serve */
 } node_state;
 
 typedef struct roster_node {
         node_id id;         /* NODE_ANY: the slot is free */
         node_state state;
         bool leads;
+        bool is_near;       /* at the proxy's own site. The prober sets this, and the next */
+        bool serves_reads;  /* at level none: it is healthy, or lacks only a leader */
         bool is_in_grace;   /* it has only just fallen silent, so its state is not lost yet. The prober sets this */
         uint64_t since_us;  /* start of the first probe in the current series of successes or failures */
         uint64_t probed_us; /* start of the last probe that has a result */
@@ -73,5 +76,13 @@ enum { ROSTER_WAIT = -1, ROSTER_LOST = -2 };
  * `preferred`, the leader, the current node, any healthy node. If no node is healthy, one that responds is used,
  * because status and reads at level none need no leader. */
 int roster_choose(roster *r, node_id preferred, bool pinned, slot_set excluded);
+
+/* The first near node that serves reads, or ROSTER_WAIT. */
+int roster_choose_near(const roster *r, slot_set excluded);
+
+/* Whether any request can be served. */
+static inline bool roster_is_ready(const roster *r) {
+        return roster_healthy_count(r) > 0 || roster_choose_near(r, 0) >= 0;
+}
 
 #endif

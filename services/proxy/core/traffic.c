@@ -12,7 +12,7 @@
 enum { NAME_BYTES = TRAFFIC_NAME_BYTES, TRANSACTION_TOKEN_BYTES = 1 + 32 /* "t" and the transaction's id */ };
 enum { GET = METHOD_GET, POST = METHOD_POST, PUT = METHOD_PUT, DELETE = METHOD_DELETE };
 enum { PROBE = METHOD_GET | METHOD_HEAD | METHOD_OPTIONS }; /* HAProxy checks with OPTIONS by default */
-enum { EXACT = 1, DATA = 2, PROTOBUF = 4, NODES = 8 };
+enum { EXACT = 1, DATA = 2, PROTOBUF = 4, NODES = 8, MIXED = 16, VERSION = 32 };
 enum { HRANA_1 = 64, BEFORE_HRANA = 128 }; /* further flags */
 
 /* The first match counts. As in a node, most paths match as prefixes. */
@@ -24,14 +24,14 @@ static const struct route {
 } routes[] = {
         { "/db/execute",           POST,       TRAFFIC_WRITE,          DATA },
         { "/db/query",             GET | POST, TRAFFIC_READ,           DATA },
-        { "/db/request",           POST,       TRAFFIC_WRITE,          DATA },
+        { "/db/request",           POST,       TRAFFIC_WRITE,          DATA | MIXED },
         { "/v2/pipeline",          POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT },
         { "/v3/pipeline",          POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT },
         { "/v3/cursor",            POST,       TRAFFIC_HRANA_CURSOR,   DATA | EXACT },
         { "/v3-protobuf/pipeline", POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT | PROTOBUF },
         { "/v3-protobuf/cursor",   POST,       TRAFFIC_HRANA_CURSOR,   DATA | EXACT | PROTOBUF },
-        { "/v1/execute",           POST,       TRAFFIC_WRITE,          DATA | EXACT | HRANA_1 },
-        { "/v1/batch",             POST,       TRAFFIC_WRITE,          DATA | EXACT | HRANA_1 },
+        { "/v1/execute",           POST,       TRAFFIC_WRITE,          DATA | EXACT | MIXED | HRANA_1 },
+        { "/v1/batch",             POST,       TRAFFIC_WRITE,          DATA | EXACT | MIXED | HRANA_1 },
         { "/",                     POST,       TRAFFIC_WRITE,          DATA | EXACT | BEFORE_HRANA },
         { "/db/tx",                POST,       TRAFFIC_TX_BEGIN,       DATA | EXACT },
         { "/db/tx/",               POST,       TRAFFIC_TX_BEGIN,       DATA | EXACT },
@@ -58,6 +58,11 @@ static const struct route {
         { "/export/",              GET,        TRAFFIC_DOWNLOAD,       0 },
         { "/nodes",                GET,        TRAFFIC_LOOKUP,         NODES },
         { "/leader",               GET,        TRAFFIC_LOOKUP,         NODES | EXACT },
+        { "/v2",                   GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
+        { "/v3",                   GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
+        { "/v3-protobuf",          GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
+        { "/version",              GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
+        { "/health",               GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
         { "/v1/namespaces/",       POST | DELETE, TRAFFIC_CATALOG,     0 },
         { "/proxy/status",         GET | METHOD_HEAD, TRAFFIC_PROXY_STATUS, EXACT },
         { "/proxy/readyz",         PROBE,      TRAFFIC_PROXY_READY,  EXACT },
@@ -245,6 +250,8 @@ static void read_route(traffic *t, unsigned method, rq_bytes path) {
                     : (r->flags & BEFORE_HRANA) != 0 ? ERRORS_BEFORE_HRANA : ERRORS_TEXT;
         t->kind = r->kind;
         t->is_data = (r->flags & DATA) != 0;
+        t->may_only_read = (r->flags & MIXED) != 0;
+        t->is_version_check = (r->flags & VERSION) != 0;
         t->lists_nodes = (r->flags & NODES) != 0;
         t->is_protobuf = (r->flags & PROTOBUF) != 0;
         if (t->is_session_url)

@@ -53,6 +53,8 @@ typedef struct traffic {
         bool is_session_url;  /* the state is on one node: use sessions_node() and pin the call */
         bool has_session;     /* the parameter */
         bool lists_nodes;     /* /nodes, /leader */
+        bool may_only_read;   /* a TRAFFIC_WRITE whose body may have nothing but queries */
+        bool is_version_check; /* of a libSQL client, before its first request */
         bool is_data;         /* the node accepts min_index */
         traffic_errors errors; /* of requests that hrana/ does not handle */
         traffic_state state;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/cleanup.h"
+#include "cluster/site.h"
 #include "core/header_lines.h"
 #include "hrana/lost_transaction.h"
 #include "hrana/relayed.h"
@@ -140,6 +141,9 @@ rq_err stream_call_start(stream_call *c, const stream_position *from, bool is_cu
         request.only_reads = effect == REQUEST_READS || (effect == REQUEST_MAY_COMMIT && !may_be_open);
         request.is_ending = may_be_open && (effect == REQUEST_MAY_COMMIT || closes);
         choose_route(c, &request);
+        request.is_local_read = effect == REQUEST_READS && !c->scope->is_session_url &&
+                                baton_is_portable(from->baton) &&
+                                site_takes_read(p->nodes, rq_buf_bytes(&c->scope->query), request.fields);
         if (r >= 0)
                 r = call_start(p, &request, &handlers, c, &c->call);
         if (r < 0)

@@ -1,6 +1,8 @@
 #include "relay/forward.h"
 
 #include "base/cleanup.h"
+#include "cluster/local_read.h"
+#include "cluster/site.h"
 #include "core/json_peek.h"
 #include "core/query.h"
 #include "relay/node_list.h"
@@ -141,6 +143,16 @@ static bool may_be_step(const traffic *t) {
                (t->kind == TRAFFIC_WRITE && (t->has_session || t->is_session_url));
 }
 
+static bool is_local_read(const forward *f) {
+        const traffic *t = &f->traffic;
+        if (t->state != STATE_NONE)
+                return false;
+        return t->is_version_check ||
+               ((t->kind == TRAFFIC_READ || t->may_only_read) &&
+                site_takes_read(f->p->nodes, t->query, f->request.fields) &&
+                (t->kind == TRAFFIC_READ || local_read_is_body(f->request.body)));
+}
+
 static void on_complete(exchange *ex) {
         forward *f = (forward *) ex;
         if (f->request.mode != RETRY_READ && f->request.mode != RETRY_LOOKUP && f->traffic.kind != TRAFFIC_TX_STEP)
@@ -152,6 +164,7 @@ static void on_complete(exchange *ex) {
                 return;
         }
         f->request.body = spool_bytes(&f->body);
+        f->request.is_local_read = is_local_read(f);
         f->request.is_ending = sessions_ends(&f->traffic, &f->request);
         if (!f->request.is_ending && !exchange_keeps_connection(f->p, f->conn)) {
                 destroy(f);

@@ -20,6 +20,7 @@ static json_t *node_object(const node *n) {
         (void) json_object_set_new(o, "state", json_string(node_state_name(node_health(n)->state)));
         (void) json_object_set_new(o, "leader", json_boolean(node_health(n)->leads));
         (void) json_object_set_new(o, "listed", json_boolean(n->is_listed));
+        (void) json_object_set_new(o, "near", json_boolean(node_health(n)->is_near));
         (void) json_object_set_new(o, "deadlines", json_boolean(n->has_deadlines));
         (void) json_object_set_new(o, "requests", number(n->requests));
         (void) json_object_set_new(o, "connections",
@@ -68,7 +69,8 @@ static json_t *document_of(proxy *p, bool names_databases) {
         const int current = roster_choose(&all->roster, NODE_ANY, false, 0);
         json_t *o = json_object(), *list = json_array();
         (void) json_object_set_new(o, "version", json_string(RQ_VERSION));
-        (void) json_object_set_new(o, "ready", json_boolean(roster_healthy_count(&all->roster) > 0));
+        (void) json_object_set_new(o, "ready", json_boolean(roster_is_ready(&all->roster)));
+        (void) json_object_set_new(o, "local_reads", json_boolean(roster_choose_near(&all->roster, 0) >= 0));
         if (all->lineage.is_known) {
                 rq_hex_write(all->lineage.own.cluster.bytes, RQ_UUID_BYTES, id);
                 (void) json_object_set_new(o, "cluster_id", json_string(id));
@@ -126,13 +128,14 @@ static void refuse_unready(const proxy *p, http_conn *conn) {
 
 void status_respond(proxy *p, http_conn *conn, const traffic *t) {
         const traffic_kind kind = t->kind;
+        const bool is_offline = kind == TRAFFIC_PROXY_READY && roster_healthy_count(&p->nodes->roster) == 0;
         if (kind == TRAFFIC_PROXY_STATUS)
                 respond_document(p, conn, t->prefix.size > 0);
         else if (kind == TRAFFIC_PROXY_UNKNOWN)
                 http_refuse(conn, 404, ERROR_NOT_FOUND, "rq-proxy has /proxy/status, /proxy/readyz and /proxy/livez");
-        else if (kind == TRAFFIC_PROXY_READY && roster_healthy_count(&p->nodes->roster) == 0)
+        else if (kind == TRAFFIC_PROXY_READY && !roster_is_ready(&p->nodes->roster))
                 refuse_unready(p, conn);
         else
                 http_answer(conn, &(http_head) { .status = 200, .content_type = "text/plain; charset=utf-8" },
-                            rq_bytes_text("ok\n"), (rq_bytes) {0});
+                            rq_bytes_text(is_offline ? "ok: local reads only\n" : "ok\n"), (rq_bytes) {0});
 }

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <strings.h>
 
 #include "base/base64.h"
@@ -33,6 +34,10 @@ enum { SECRET_BYTES_MAX = 512, VARIABLE_BYTES = 48, UNIX_PATH_BYTES_MAX = 107 };
         X(CLUSTER_ID, "cluster-id", "ID", "", "Use only the cluster with this ID, shown in /proxy/status")             \
         X(TIMEOUT, "timeout", "DURATION", "30s", "How long to retry a request without a timeout parameter")            \
         X(PROBE_TIMEOUT, "probe-timeout", "DURATION", "500ms", "Timeout of a node's health check")                     \
+        X(IDLE_PROBE, "idle-probe-interval", "DURATION", "0s", "On a metered link, check distant nodes this often")    \
+        X(LOCAL_READS, "local-reads", "MODE", "auto", "Send local reads to -nodes: on, off, or auto (if replicas)")    \
+        X(READ_LEVEL, "read-level", "LEVEL", "", "Level of reads that name none: none, auto, weak or linearizable")    \
+        X(READ_FRESHNESS, "read-freshness", "DURATION", "0s", "Freshness of the reads that -read-level makes local")   \
         X(BUFFER_DIR, "buffer-dir", "DIR", "", "Where to buffer bodies over 1 MiB (default $TMPDIR or /var/tmp)")      \
         X(UNIX_MODE, "unix-mode", "MODE", "0660", "Permissions of a Unix socket")                                      \
         X(UNIX_GROUP, "unix-group", "GROUP", "", "Group of a Unix socket")                                             \
@@ -237,6 +242,38 @@ static rq_err read_duration(reader *in, flag_id id, const char *min, const char 
         return RQ_OK;
 }
 
+/* The position of the flag's value in a list that ends with NULL; -1: it has another. */
+static int find_choice(const reader *in, flag_id id, const char *const *choices) {
+        for (int i = 0; choices[i] != NULL; i++)
+                if (strcasecmp(in->values[id], choices[i]) == 0)
+                        return i;
+        return -1;
+}
+
+static rq_err read_site(reader *in) {
+        static const char *const modes[] = { [LOCAL_READS_AUTO] = "auto", [LOCAL_READS_ON] = "on",
+                                             [LOCAL_READS_OFF] = "off", NULL },
+                          *const levels[] = { "", "none", "auto", "weak", "linearizable", NULL };
+        proxy_config *c = in->config;
+        const int mode = find_choice(in, FLAG_LOCAL_READS, modes), level = find_choice(in, FLAG_READ_LEVEL, levels);
+        uint64_t freshness_us = 0;
+        if (mode < 0)
+                return complain(in, "-local-reads: \"%s\" is not on, off or auto", in->values[FLAG_LOCAL_READS]);
+        if (level < 0)
+                return complain(in, "-read-level: \"%s\" is not none, auto, weak or linearizable",
+                                in->values[FLAG_READ_LEVEL]);
+        c->local_reads = (local_reads) mode;
+        c->read_level = levels[level];
+        rq_err r = read_duration(in, FLAG_IDLE_PROBE, "0s", "90s", &c->idle_probe_interval_us);
+        if (r >= 0)
+                r = read_duration(in, FLAG_READ_FRESHNESS, "0s", "8760h", &freshness_us);
+        if (r >= 0 && level > 0)
+                r = rq_buf_printf(&c->read_default, "X-Rq-Read-Level: %s\r\n", c->read_level);
+        if (r >= 0 && freshness_us > 0)
+                r = rq_buf_printf(&c->read_default, "X-Rq-Read-Freshness: %" PRIu64 "us\r\n", freshness_us);
+        return r;
+}
+
 static rq_err read_log(reader *in) {
         static const struct { const char *name; int level; } levels[] = {
                 { "debug", LOG_DEBUG }, { "info", LOG_INFO }, { "warn", LOG_WARNING }, { "warning", LOG_WARNING },
@@ -320,6 +357,8 @@ static rq_err read_values(reader *in) {
         if (r >= 0)
                 r = read_duration(in, FLAG_PROBE_TIMEOUT, "50ms", "1m", &c->probe_timeout_us);
         if (r >= 0)
+                r = read_site(in);
+        if (r >= 0)
                 r = read_log(in);
         return r < 0 ? r : read_user(in);
 }
@@ -341,4 +380,5 @@ rq_err proxy_config_load(int argc, char **argv, proxy_config *config, rq_buf *pr
 void proxy_config_done(proxy_config *config) {
         rq_buf_done(&config->listen);
         rq_buf_done(&config->authorization);
+        rq_buf_done(&config->read_default);
 }

@@ -13,6 +13,8 @@ enum { CONFIG_NODES_MAX = 32 };
 
 typedef enum config_action { CONFIG_RUN, CONFIG_CHECK, CONFIG_HELP, CONFIG_VERSION } config_action;
 
+typedef enum local_reads { LOCAL_READS_AUTO, LOCAL_READS_ON, LOCAL_READS_OFF } local_reads;
+
 /* Texts point into argv or the environment, and are "" if not given. */
 typedef struct proxy_config {
         config_action action;
@@ -28,6 +30,10 @@ typedef struct proxy_config {
         rq_tls_options node_tls;
         rq_buf authorization;      /* the header line for the proxy's own user; empty: none */
         uint64_t timeout_us, probe_timeout_us;
+        uint64_t idle_probe_interval_us; /* 0: the usual pace */
+        local_reads local_reads;
+        const char *read_level;
+        rq_buf read_default;       /* the header lines for -read-level and -read-freshness */
         const char *buffer_dir;
         int log_level;
         rq_log_format log_format;

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/cleanup.h"
+#include "cluster/local_read.h"
 #include "core/change_event.h"
 #include "core/header_lines.h"
 #include "core/json_peek.h"
@@ -235,11 +236,13 @@ static void test_change_events(void **state) {
 
 static void test_sql_that_writes_nothing(void **state) {
         static const char *const reads[] = { "", "select 1;;", "/* delete */ VALUES(1) -- ; drop", "SELECT 'a;b', :a",
-                                             "WITH x AS (SELECT replace(\"update\", 1, 2)) SELECT 1; SELECT 2" };
+                                             "WITH x AS (SELECT replace(\"update\", 1, 2)) SELECT 1; SELECT 2",
+                                             "PRAGMA foreign_keys = ON", "pragma main.table_info('t'); SELECT 1" };
         static const char *const others[] = { "INSERT INTO t SELECT 1", "SELECT 1; DROP TABLE t", "PRAGMA x=1",
                                               "WITH x AS (SELECT 1) REPLACE INTO t SELECT 1", "RELEASE a",
                                               "with x as (select 1)delete from t", "WITH x AS (SELECT 1) UPDATE t",
-                                              "SELECT $a('); DROP TABLE t; --'", "BEGIN; VACUUM" };
+                                              "SELECT $a('); DROP TABLE t; --'", "BEGIN; VACUUM",
+                                              "PRAGMA foreign_keys=OFF", "PRAGMA foreign_keys; DROP TABLE t" };
         (void) state;
         for (size_t i = 0; i < COUNT(reads); i++)
                 assert_true(sql_writes_nothing(T(reads[i]), true));
@@ -249,13 +252,32 @@ static void test_sql_that_writes_nothing(void **state) {
         assert_false(sql_writes_nothing(T("SELECT 1; END"), true));
 }
 
+static void test_local_reads(void **state) {
+        static const char *const reads[] = { "[\"SELECT 1\",[\"SELECT ?\",99999999999999999999]]",
+                                             "{\"stmt\":{\"sql\":\"SELECT 1\"}}",
+                                             "{\"batch\":{\"steps\":[{\"stmt\":{\"sql\":\"SELECT 1\"}}]}}" };
+        static const char *const others[] = { "", "[]", "[[]]", "{}", "[1]", "[\"SELECT 1\"", "{\"stmt\":7}",
+                                              "[\"SELECT 1\",[\"DELETE FROM t\"]]", "[\"BEGIN\"]" };
+        (void) state;
+        for (size_t i = 0; i < COUNT(reads); i++)
+                assert_true(local_read_is_body(T(reads[i])));
+        for (size_t i = 0; i < COUNT(others); i++)
+                assert_false(local_read_is_body(T(others[i])));
+        assert_true(local_read_is_asked(T("level=N%6fne"), T("X-Rq-Read-Level: weak\r\n"), false));
+        assert_true(local_read_is_asked(T("level="), T("X-Rq-Read-Level: auto\r\n"), false));
+        assert_true(local_read_is_asked(T(""), T(""), true));
+        assert_false(local_read_is_asked(T("level=nome"), T(""), true));
+        assert_false(local_read_is_asked(T(""), T("X-Rq-Read-Level: weak\r\n"), true));
+        assert_false(local_read_is_asked(T("transaction"), T(""), true));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_paths_are_classified), cmocka_unit_test(test_whose_position),
                 cmocka_unit_test(test_heads), cmocka_unit_test(test_sql_that_writes_nothing),
                 cmocka_unit_test(test_header_lines_and_numbers), cmocka_unit_test(test_urls),
                 cmocka_unit_test(test_json), cmocka_unit_test(test_members_after_large_results),
-                cmocka_unit_test(test_change_events),
+                cmocka_unit_test(test_change_events), cmocka_unit_test(test_local_reads),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
