@@ -3,8 +3,9 @@
 groups:
   - name: rq
     rules:
+      # For read replicas, the leader raises the warning replica_offline instead.
       - alert: RqNodeDown
-        expr: up{job=~"(.*-)?rq(-.*)?"} == 0
+        expr: up{job=~"(.*-)?rq(-.*)?", role!="replica"} == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -102,7 +103,7 @@ groups:
           description: "It is down, or can't keep up: look at its disk and its processor time."
 
       - alert: RqMemberSilent
-        expr: rq_peer_silence_seconds > 30
+        expr: rq_peer_silence_seconds > 30 unless on (instance, peer) rq_peer_is_replica == 1
         for: 1m
         labels: {severity: critical}
         annotations:

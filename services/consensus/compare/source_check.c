@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "context/origin.h"
 #include "log/log_fields.h"
 
 enum {
@@ -76,10 +77,24 @@ static survey survey_members(const struct source_check *s, const membership *m) 
         return found;
 }
 
+/* Whether another voter can confirm this database, so that no slow read replica has to. */
+static bool has_independent_voter(const struct source_check *s, const membership *m) {
+        for (uint32_t i = 0; i < m->count && s->node->store.origin == ORIGIN_NONE; i++) {
+                const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
+                divergence_view view;
+                if (id != s->node->raft_id && m->members[i].voter && !m->members[i].witness && follows_log(s, id) &&
+                    divergence_view_of(s->divergence, id, &view) && view.generation != 0 && view.origin == ORIGIN_NONE)
+                        return true;
+        }
+        return false;
+}
+
 static void pass_over_others(struct source_check *s, const membership *m) {
+        const bool needs_replicas = !has_independent_voter(s, m);
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (id != s->node->raft_id && !m->members[i].witness && !follows_log(s, id))
+                if (id != s->node->raft_id && !m->members[i].witness &&
+                    (!follows_log(s, id) || (m->members[i].stays && !needs_replicas)))
                         comparison_pass_over(s->comparison, id);
         }
 }

@@ -292,11 +292,15 @@ static bool names_living(const membership *now, const bool *alive, const char *n
 /* Whether a member may be removed now. A member that is away may have applied the entry that all
  * others are stuck at: the operator may give that one up. */
 static bool may_remove(const struct steering *s, const membership *now, const char *node_id) {
-        for (uint32_t i = 0; i < now->count; i++)
-                if (strcmp(now->members[i].node_id, node_id) == 0 &&
-                    stuck_waits_for(s->stuck, membership_raft_id(&now->members[i].disk_uuid)))
+        bool is_gone = true; /* then the request is done, even if writes wait for further members */
+        for (uint32_t i = 0; i < now->count; i++) {
+                if (strcmp(now->members[i].node_id, node_id) != 0)
+                        continue;
+                if (stuck_waits_for(s->stuck, membership_raft_id(&now->members[i].disk_uuid)))
                         return true;
-        return !needs_others(s);
+                is_gone = false;
+        }
+        return is_gone || !needs_others(s);
 }
 
 static bool has_stored(const node_context *node, const member *m, raft_index index) {

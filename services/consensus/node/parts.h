@@ -87,7 +87,7 @@
         PART(status,           node, apart, backups, clocks, comparison, divergence, enrollment, feed, late_node,      \
                                leader, left_behind, member_alarms, old_copies, priority, probes, purge, requests,      \
                                safety, shipping, snapshot_receipt, snapshot_sends, source_check, stages, steering,     \
-                               storage)                                                                                \
+                               storage, stuck)                                                                         \
         /* The source check decides whether a snapshot may begin. */                                                   \
         PART(source_check,     node, comparison, divergence, snapshot_sends, stuck)                                    \
         PART(snapshot_sends,   node)                                                                                   \

@@ -6,9 +6,10 @@
 #include "database_record.h"
 
 enum {
-        POLL_US       = 500 * 1000, /* how long a poll waits for a member that is connected */
-        PACKED_BYTES  = 48,
-        INQUIRIES_MAX = 32,         /* more than a store has writers */
+        POLL_US         = 500 * 1000,  /* how long a poll waits for a voter that is connected */
+        REPLICA_POLL_US = 1500 * 1000, /* without a far replica's report, reads would wait for the whole write */
+        PACKED_BYTES    = 48,
+        INQUIRIES_MAX   = 32,          /* more than a store has writers */
 };
 
 typedef struct request { raft_id from; uint64_t token; } request;
@@ -17,13 +18,13 @@ typedef struct request_list { request v[MEMBERSHIP_COUNT_MAX]; uint32_t count; }
 typedef struct polled {
         raft_id id;
         raft_index bound; /* its report; before that, what it can have received */
-        bool awaited;
+        bool awaited, is_replica;
 } polled;
 
 typedef struct poll_round {
         uint64_t token;   /* 0: no poll is in progress */
         raft_term term;
-        uint64_t deadline_us;
+        uint64_t begun_us;
         raft_index bound, reached; /* of former members, and of the reports so far */
         polled members[MEMBERSHIP_COUNT_MAX];
         uint32_t member_count;
@@ -130,7 +131,8 @@ static polled poll_member(node_context *node, raft_id id, const inquiry *q) {
                                   .awaited = send_to_store(node, IPC_VISIBLE, &message) };
         return (polled) { .id = id,
                           .bound = driver_sent_until(node->driver, id),
-                          .awaited = send_to_peer(node, message) };
+                          .awaited = send_to_peer(node, message),
+                          .is_replica = node_lacks_vote(node, id) };
 }
 
 static void begin_poll(struct horizon *h, inquiry *q) {
@@ -138,7 +140,7 @@ static void begin_poll(struct horizon *h, inquiry *q) {
         raft_index configuration_index;
         const membership *m = driver_membership(h->node->driver, &configuration_index);
         *poll = (poll_round) {
-                .term = node_term(h->node), .deadline_us = rq_clock_mono_us() + POLL_US,
+                .term = node_term(h->node), .begun_us = rq_clock_mono_us(),
                 .bound = configuration_index == h->configuration_index ? h->former_bound : UINT64_MAX,
                 .served = q->waiting,
         };
@@ -153,11 +155,12 @@ static void begin_poll(struct horizon *h, inquiry *q) {
 }
 
 /* A member isn't waited for if it can't have got further than another one has. */
-static bool poll_is_over(const poll_round *poll) {
-        for (uint32_t i = 0; i < poll->member_count; i++)
+static uint64_t poll_end_us(const poll_round *poll) {
+        uint64_t wait_us = 0;
+        for (uint32_t i = 0; i < poll->member_count && wait_us < REPLICA_POLL_US; i++)
                 if (poll->members[i].awaited && poll->members[i].bound > poll->reached)
-                        return rq_clock_mono_us() >= poll->deadline_us;
-        return true;
+                        wait_us = poll->members[i].is_replica ? REPLICA_POLL_US : POLL_US;
+        return poll->begun_us + wait_us;
 }
 
 static void end_poll(node_context *node, inquiry *q) {
@@ -184,7 +187,7 @@ static bool advance_inquiry(struct horizon *h, inquiry *q) {
         if (!node_leads(h->node) || !raft_commit_is_current(node_raft(h->node)))
                 q->waiting.count = 0;
         for (;;) {
-                if (q->poll.token != 0 && poll_is_over(&q->poll))
+                if (q->poll.token != 0 && rq_clock_mono_us() >= poll_end_us(&q->poll))
                         end_poll(h->node, q);
                 if (q->poll.token != 0 || q->waiting.count == 0)
                         return q->poll.token != 0;
@@ -286,8 +289,8 @@ static uint64_t next_deadline_us(const void *arg) {
         uint64_t due_us = UINT64_MAX;
         for (uint32_t i = 0; i < h->inquiry_count; i++) {
                 const poll_round *poll = &h->inquiries[i].poll;
-                if (poll->token != 0 && poll->deadline_us < due_us)
-                        due_us = poll->deadline_us;
+                if (poll->token != 0 && poll_end_us(poll) < due_us)
+                        due_us = poll_end_us(poll);
         }
         return due_us;
 }

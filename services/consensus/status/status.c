@@ -19,6 +19,7 @@
 #include "membership/joining.h"
 #include "share/report.h"
 #include "status/disk_pace.h"
+#include "status/lag_clock.h"
 
 struct status {
         node_context *node;
@@ -46,9 +47,13 @@ struct status {
         const struct stages *stages;
         const struct steering *steering;
         struct storage *storage;
+        const struct stuck *stuck;
 
         disk_pace pace;
+        lag_clock lag;
 };
+
+enum { OFFLINE_US = 10 * 1000 * 1000 };
 
 static json_t *number(uint64_t value) {
         return json_integer(value > INT64_MAX ? INT64_MAX : (json_int_t) value);
@@ -97,6 +102,30 @@ static void add_alarms(json_t *o, rq_bytes text) {
         json_decref(list);
 }
 
+static uint64_t silent_us(const raft_progress_view *p, uint64_t now_us) {
+        return now_us - (p->contact_us != 0 ? p->contact_us : p->since_us);
+}
+
+/* How long a member on a metered link may be silent in addition. */
+static uint64_t quiet_us(const peers_view *view) { return view->up ? 2 * view->contact_interval_us : 0; }
+
+static bool is_lagging(const struct status *st, const raft_progress_view *p, uint64_t now_us) {
+        return p->contact_us != 0 && p->match < lag_clock_overdue(&st->lag, now_us);
+}
+
+/* p: NULL unless this node leads. A read replica may respond late to a probe, and to heartbeats if its link is busy. */
+static bool is_reachable(const struct status *st, const member *m, const peers_view *view, const raft_progress_view *p,
+                         const consensus_probe *probe, uint32_t *ret_rtt_us) {
+        const uint64_t now_us = rq_clock_mono_us(), election_us = st->node->o.config.election_us;
+        bool answered;
+        if (probe != NULL && probes_view(probe, membership_raft_id(&m->disk_uuid), &answered, ret_rtt_us))
+                return answered || (m->stays && view->up && p != NULL &&
+                                    now_us - p->contact_us < election_us / 2 + quiet_us(view));
+        if (!view->up || p == NULL)
+                return view->up;
+        return m->stays ? silent_us(p, now_us) < OFFLINE_US + quiet_us(view) : now_us - p->contact_us < election_us;
+}
+
 static json_t *member_object(const struct status *st, const member *m, const consensus_probe *probe, uint64_t now_us) {
         const raft *r = node_raft(st->node);
         raft_id id = membership_raft_id(&m->disk_uuid);
@@ -125,11 +154,13 @@ static json_t *member_object(const struct status *st, const member *m, const con
         for (uint32_t i = 0; i < lags.count; i++)
                 if (lags.members[i].id == id)
                         (void) json_object_set_new(o, "lag", number(lags.members[i].entries));
-        bool heard = !leads || now_us - progress.contact_us < st->node->o.config.election_us;
-        bool reachable = self || (known && view.up && heard), answered;
+        (void) json_object_set_new(o, "read_replica", json_boolean(m->stays));
+        if (leads && !self && !m->witness && is_lagging(st, &progress, now_us))
+                (void) json_object_set_new(o, "lagging", json_true());
+        if (view.contact_interval_us > 0)
+                (void) json_object_set_new(o, "contact_interval_us", number(view.contact_interval_us));
         uint32_t rtt_us = self ? 0 : peers_rtt_us(st->node->peers, id);
-        if (!self && probe != NULL && probes_view(probe, id, &answered, &rtt_us))
-                reachable = answered;
+        const bool reachable = self || is_reachable(st, m, &view, leads ? &progress : NULL, probe, &rtt_us);
         (void) json_object_set_new(o, "reachable", json_boolean(reachable));
         if (!self && reachable && rtt_us > 0)
                 (void) json_object_set_new(o, "time_us", number(rtt_us));
@@ -211,7 +242,7 @@ static json_t *progress_list(const struct status *st) {
         for (uint32_t i = 0; m != NULL && i < m->count; i++) {
                 raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 raft_progress_view p;
-                peers_view view;
+                peers_view view = {0};
                 if (id == st->node->raft_id || !raft_progress_of(r, id, &p))
                         continue;
                 json_t *o = json_object();
@@ -223,10 +254,17 @@ static json_t *progress_list(const struct status *st) {
                 (void) json_object_set_new(o, "in_flight_bytes", number(p.in_flight_bytes));
                 if (p.contact_us != 0)
                         (void) json_object_set_new(o, "contact_us", number(now_us - p.contact_us));
-                (void) json_object_set_new(o, "silent_us",
-                                           number(now_us - (p.contact_us != 0 ? p.contact_us : p.since_us)));
+                (void) json_object_set_new(o, "silent_us", number(silent_us(&p, now_us)));
                 if (peers_view_of(st->node->peers, id, &view) && !view.up && view.refused)
                         (void) json_object_set_new(o, "refused", json_true());
+                if (m->members[i].stays)
+                        (void) json_object_set_new(o, "replica",
+                                                   json_string(silent_us(&p, now_us) >= OFFLINE_US + quiet_us(&view)
+                                                                       ? "offline"
+                                                               : is_lagging(st, &p, now_us) ? "lagging"
+                                                                                            : "current"));
+                if (!view.up && stuck_waits_for(st->stuck, id))
+                        (void) json_object_set_new(o, "blocks_writes", json_true());
                 if (source_check_delays(st->source_check, id))
                         (void) json_object_set_new(o, "waits_for_comparison", json_true());
                 uint64_t offset, bytes;
@@ -684,6 +722,8 @@ static void step(void *arg) {
         const consensus_probe *probe;
         uint32_t gateway;
         uint64_t request_id;
+        if (node_leads(st->node))
+                lag_clock_note(&st->lag, raft_commit_of(node_raft(st->node)), rq_clock_mono_us());
         while ((probe = probes_next(st->probes, &gateway, &request_id)) != NULL) {
                 RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
                 ipc_link *link = gateways_find(st->node->gateways, gateway);
@@ -702,7 +742,7 @@ rq_err status_init(struct status *st, node_context *node, const struct apart *ap
                    const struct requests *requests, const struct safety *safety, struct shipping *shipping,
                    const struct snapshot_receipt *snapshot_receipt, const struct snapshot_sends *snapshot_sends,
                    const struct source_check *source_check, const struct stages *stages,
-                   const struct steering *steering, struct storage *storage) {
+                   const struct steering *steering, struct storage *storage, const struct stuck *stuck) {
         st->node = node;
         st->apart = apart;
         st->backups = backups;
@@ -728,6 +768,7 @@ rq_err status_init(struct status *st, node_context *node, const struct apart *ap
         st->stages = stages;
         st->steering = steering;
         st->storage = storage;
+        st->stuck = stuck;
         return RQ_OK;
 }
 

@@ -11,6 +11,7 @@
 #include "compare/comparison.h"
 #include "compare/divergence.h"
 #include "compare/source_check.h"
+#include "compare/stuck.h"
 #include "context/part.h"
 #include "leadership/priority.h"
 #include "membership/late_node.h"
@@ -41,7 +42,7 @@ rq_err status_init(struct status *st, node_context *node, const struct apart *ap
                    const struct requests *requests, const struct safety *safety, struct shipping *shipping,
                    const struct snapshot_receipt *snapshot_receipt, const struct snapshot_sends *snapshot_sends,
                    const struct source_check *source_check, const struct stages *stages,
-                   const struct steering *steering, struct storage *storage);
+                   const struct steering *steering, struct storage *storage, const struct stuck *stuck);
 
 /* Errors: RQ_EPROTO, RQ_ENOMEM. */
 rq_err status_on_get(struct status *st, ipc_link *link, const ipc_frame *frame);

@@ -23,6 +23,7 @@ static const struct { const char *alarm, *check; } names[] = {
         { "node_certificate_misfit", NULL },  { "folder_unusable", "folders" },
         { "socket_missing", "sockets" },      { "log_ahead", "running" },
         { "one_disk", NULL },                 { "config_misspelled", NULL },
+        { "replica_offline", NULL },
 };
 
 static const char *check_of(const char *alarm) {

@@ -16,6 +16,7 @@ typedef struct node_report {
         char name[NAME_BYTES], version[VERSION_BYTES], sqlite[VERSION_BYTES], leader[NAME_BYTES];
         int64_t clock_us; /* ahead of ours */
         bool answered, has_clock;
+        bool may_hide;    /* another read replica, whose HTTP port may be behind NAT */
         json_t *members;  /* if it leads: what it knows of each member */
 } node_report;
 
@@ -24,7 +25,7 @@ static const char *text_of(json_t *object, const char *key) {
         return text != NULL ? text : "";
 }
 
-/* NULL: told as a finding. */
+/* NULL: told as a finding, unless it does not respond and if_not is FINDING_OK. */
 static json_t *get_json(findings *f, const char *check, const http_user *user, const char *url, const char *way,
                         const char *who, finding_state if_not, bool *ret_answered) {
         char problem[HTTP_GET_PROBLEM_BYTES];
@@ -51,6 +52,8 @@ static json_t *get_json(findings *f, const char *check, const http_user *user, c
         else if (r == RQ_EINVAL)
                 finding_remedy(findings_add(f, check, FINDING_UNKNOWN, "%s cannot be queried: %s", who, problem),
                                HTTP_GET_FILES_REMEDY);
+        else if (r < 0 && if_not == FINDING_OK)
+                return NULL;
         else if (r < 0)
                 finding_remedy(findings_add(f, check, if_not, "%s is not responding at %s: %s", who, url, problem),
                                "check that it is running, and that its HTTP port is reachable from here");
@@ -79,7 +82,8 @@ static bool read_time(const char *text, int64_t *ret_us) {
 static void ask_node(findings *f, const http_user *user, const char *status_url, const char *way, node_report *n) {
         int64_t begun_us = (int64_t) rq_clock_wall_us(), time_us;
         RQ_CLEANUP(json_decrefp)
-        json_t *status = get_json(f, "nodes", user, status_url, way, n->name, FINDING_WARNING, &n->answered);
+        json_t *status = get_json(f, "nodes", user, status_url, way, n->name,
+                                  n->may_hide ? FINDING_OK : FINDING_WARNING, &n->answered);
         if (status == NULL)
                 return;
         int64_t middle_us = begun_us + ((int64_t) rq_clock_wall_us() - begun_us) / 2;
@@ -181,14 +185,14 @@ static void check_member(findings *f, const rq_config *config, const http_user *
 
 /* This node hears of no leader. Do others? */
 static finding *check_leaderless(findings *f, const rq_config *config, const node_report *nodes, size_t count,
-                                 size_t answered) {
+                                 size_t answered, size_t members) {
         for (size_t i = 0; i < count; i++) {
                 if (nodes[i].leader[0] == '\0' || strcmp(nodes[i].leader, rq_config_node_id(config)) == 0)
                         continue;
                 finding *found = findings_add(
                         f, "cluster", CRITICAL_AS(no_leader),
                         "%zu of %zu members respond; the leader is %s, according to %s, but it cannot reach this node",
-                        answered, count,
+                        answered, members,
                         nodes[i].leader, nodes[i].name);
                 finding_remedy(found,
                                "it connects to this node at %s: check that this port is reachable from there and, with "
@@ -197,7 +201,43 @@ static finding *check_leaderless(findings *f, const rq_config *config, const nod
                 return found;
         }
         return findings_add(f, "cluster", CRITICAL_AS(no_leader),
-                            "%zu of %zu members respond, and there is no leader: writes are blocked", answered, count);
+                            "%zu of %zu members respond, and there is no leader: writes are blocked", answered,
+                            members);
+}
+
+static bool is_other_replica(const rq_config *config, json_t *node) {
+        return !json_is_true(json_object_get(node, "voter")) && !json_is_true(json_object_get(node, "witness")) &&
+               strcmp(text_of(node, "id"), rq_config_node_id(config)) != 0;
+}
+
+/* Queries replicas until one doesn't respond, because each such attempt takes seconds. Returns how many are reachable.
+ * Adds to reports and *count. */
+static size_t check_replicas(findings *f, const rq_config *config, const http_user *user, const own_node *own,
+                             json_t *list, node_report reports[static NODES_MAX], size_t *count) {
+        const char *first_offline = NULL;
+        size_t i, reachable = 0, offline = 0;
+        bool asks = true, leads = false;
+        json_t *node;
+        json_array_foreach(list, i, node) {
+                if (!is_other_replica(config, node))
+                        continue;
+                if (!json_is_true(json_object_get(node, "reachable"))) {
+                        first_offline = offline++ == 0 ? text_of(node, "id") : first_offline;
+                        continue;
+                }
+                reachable++;
+                if (!asks || *count == NODES_MAX)
+                        continue;
+                node_report *n = &reports[(*count)++];
+                n->may_hide = true;
+                check_member(f, config, user, own, node, n, &leads);
+                asks = n->answered;
+        }
+        if (offline > 0)
+                finding_remedy(findings_add(f, "nodes", FINDING_WARNING, "read replicas are offline: %zu, such as %s",
+                                            offline, first_offline),
+                               "rqctl status lists them. A replica catches up by itself when it reconnects");
+        return reachable;
 }
 
 void check_nodes(findings *f, const rq_config *config, const http_user *user, const own_node *own) {
@@ -213,20 +253,22 @@ void check_nodes(findings *f, const rq_config *config, const http_user *user, co
         if (root == NULL)
                 return;
         json_t *list = json_object_get(root, "nodes");
-        for (count = 0; count < json_array_size(list) && count < NODES_MAX; count++) {
-                node = json_array_get(list, count);
-                check_member(f, config, user, own, node, &reports[count], &leader);
-        }
-        size_t answered = 0;
-        for (size_t i = 0; i < count; i++) {
-                answered += reports[i].answered;
-                check_reach(f, json_array_get(list, i), reports, count);
-        }
+        const size_t members = json_array_size(list);
+        size_t answered = 0, at;
+        json_array_foreach(list, at, node)
+                if (!is_other_replica(config, node) && count < NODES_MAX) {
+                        check_member(f, config, user, own, node, &reports[count], &leader);
+                        answered += reports[count++].answered;
+                }
+        json_array_foreach(list, at, node)
+                if (!is_other_replica(config, node))
+                        check_reach(f, node, reports, count);
+        answered += check_replicas(f, config, user, own, list, reports, &count);
         finding *found = leader ? findings_add(f, "cluster", FINDING_OK,
                                                "%zu of %zu members respond, and there is a leader",
-                                               answered, count)
-                                : check_leaderless(f, config, reports, count, answered);
-        finding_value(found, "members", (int64_t) count);
+                                               answered, members)
+                                : check_leaderless(f, config, reports, count, answered, members);
+        finding_value(found, "members", (int64_t) members);
         finding_value(found, "answering", (int64_t) answered);
         check_versions(f, reports, count);
         check_clocks(f, reports, count);

@@ -10,6 +10,7 @@
 #include "tls/validity.h"
 
 enum { AWAY_US = 10 * 1000 * 1000, UNKNOWN = -1, YEARS_BEHIND_S = 1700000000 /* this was written later */ };
+enum { NAMES_BYTES = 200 };
 #define SECOND_NS INT64_C(1000000000)
 
 /* Half of what is critical may be the way of a message on a busy machine. */
@@ -276,7 +277,15 @@ static int certificate_misfit(const alarm_facts *f, char text[static ALARM_TEXT_
         return has_others ? RQ_HEALTH_CRITICAL : RQ_HEALTH_WARNING;
 }
 
+static bool is_replica(const json_t *peer) { return json_object_get(peer, "replica") != NULL; }
+
+static bool is_replica_that_is(const json_t *peer, const char *state) {
+        return is_replica(peer) && strcmp(json_string_value(json_object_get(peer, "replica")) ?: "", state) == 0;
+}
+
 static bool is_away(const json_t *peer) {
+        if (is_replica(peer))
+                return is_replica_that_is(peer, "offline");
         const json_t *contact = json_object_get(peer, "contact_us");
         return contact == NULL || json_integer_value(contact) >= AWAY_US;
 }
@@ -296,7 +305,7 @@ static int member_rebuilding(const alarm_facts *f, char text[static ALARM_TEXT_B
         json_t *progress = json_find(f->consensus, "raft.progress"), *peer;
         size_t i;
         json_array_foreach(progress, i, peer) {
-                const json_t *next = is_away(peer) ? replacement_of(progress, peer) : NULL;
+                const json_t *next = is_away(peer) && !is_replica(peer) ? replacement_of(progress, peer) : NULL;
                 const char *id = json_string_value(json_object_get(next, "id")), *phase = "it has not caught up yet";
                 if (id == NULL)
                         continue;
@@ -316,7 +325,7 @@ static int member_away(const alarm_facts *f, char text[static ALARM_TEXT_BYTES])
         size_t i, used = 0, refused = 0, away = 0;
         json_array_foreach(progress, i, peer) {
                 const char *id = json_string_value(json_object_get(peer, "id"));
-                if (!is_away(peer) || id == NULL || replacement_of(progress, peer) != NULL ||
+                if (!is_away(peer) || is_replica(peer) || id == NULL || replacement_of(progress, peer) != NULL ||
                     used > ALARM_TEXT_BYTES / 2)
                         continue;
                 used += (size_t) snprintf(text + used, ALARM_TEXT_BYTES - used, "%s%.100s", used > 0 ? ", " : "", id);
@@ -327,6 +336,62 @@ static int member_away(const alarm_facts *f, char text[static ALARM_TEXT_BYTES])
                 (void) snprintf(text + used, ALARM_TEXT_BYTES - used, " cannot be reached by the leader%s",
                                 refused < away ? "" : ": the machine is up, but the node is not running");
         return f->consensus == NULL ? UNKNOWN : used > 0 ? RQ_HEALTH_CRITICAL : RQ_HEALTH_OK;
+}
+
+typedef bool member_test(const json_t *progress, const json_t *peer);
+
+/* Writes "a, b and 3 more", if the leader knows such members. Returns their number. */
+static size_t list_members(const alarm_facts *f, member_test *test, char names[static NAMES_BYTES]) {
+        json_t *progress = json_find(f->consensus, "raft.progress"), *peer;
+        size_t i, used = 0, listed = 0, count = 0;
+        names[0] = '\0';
+        json_array_foreach(progress, i, peer) {
+                const char *id = json_string_value(json_object_get(peer, "id"));
+                if (id == NULL || !test(progress, peer))
+                        continue;
+                count++;
+                if (used < NAMES_BYTES / 3)
+                        used += (size_t) snprintf(names + used, NAMES_BYTES - used, "%s%.100s",
+                                                  listed++ > 0 ? ", " : "", id);
+        }
+        if (count > listed)
+                (void) snprintf(names + used, NAMES_BYTES - used, " and %zu more", count - listed);
+        return count;
+}
+
+static int of_members(const alarm_facts *f, member_test *test, const char *problem, rq_health level, char *text) {
+        char names[NAMES_BYTES];
+        if (list_members(f, test, names) == 0)
+                return f->consensus == NULL ? UNKNOWN : RQ_HEALTH_OK;
+        (void) snprintf(text, ALARM_TEXT_BYTES, "%s: %s", problem, names);
+        return (int) level;
+}
+
+static bool is_offline_replica(const json_t *progress, const json_t *peer) {
+        return is_replica_that_is(peer, "offline") && replacement_of(progress, peer) == NULL;
+}
+
+static bool is_lagging_replica(const json_t *progress, const json_t *peer) {
+        (void) progress;
+        return is_replica_that_is(peer, "lagging");
+}
+
+static bool blocks_writes(const json_t *progress, const json_t *peer) {
+        (void) progress;
+        return json_is_true(json_object_get(peer, "blocks_writes"));
+}
+
+static int replica_offline(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        return of_members(f, is_offline_replica, "read replicas are offline", RQ_HEALTH_WARNING, text);
+}
+
+static int replica_lagging(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        return of_members(f, is_lagging_replica, "read replicas are lagging", RQ_HEALTH_WARNING, text);
+}
+
+static int writes_wait(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
+        return of_members(f, blocks_writes, "a poison entry blocks all writes, and these offline members may have "
+                          "applied it", RQ_HEALTH_CRITICAL, text);
 }
 
 static int one_disk(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
@@ -370,6 +435,9 @@ static const row rows[] = {
           "free some space; writes resume automatically", .source = CONSENSUS },
         { "database_disk_full", "the database disk is full: this node cannot apply writes",
           "free some space; the node resumes automatically", .source = STORE },
+        { "writes_wait", "a poison entry blocks all writes, and an offline member may have applied it",
+          "reconnect each of these members, or run rqctl node remove for it", .judge = writes_wait,
+          .of_cluster = true },
         { "apply_stopped", "a log entry cannot be applied",
           "see journalctl -t rq-store -p warning for the entry and the cause", .source = STORE,
           .of_database = "a log entry cannot be applied" },
@@ -412,7 +480,7 @@ static const row rows[] = {
           "run rqd doctor on that machine to find the cause, such as a missing data disk. If it is permanently lost, "
           "run rqctl node remove",
           .judge = member_away, .of_cluster = true,
-          .detail = "The alarm is raised after 10 s" },
+          .detail = "The alarm is raised after 10 s. Read replicas raise replica_offline instead" },
         { "member_rebuilding", "a member has a new data directory, and has not caught up yet",
           "keep the other nodes running, and wait. If it makes no progress, see journalctl -t rq-consensus on the "
           "leader",
@@ -512,6 +580,14 @@ static const row rows[] = {
           "start the nodes that are down: they are compared automatically. If all are up and this persists, see "
           "\"When nodes differ\" in the manual",
           .source = CONSENSUS, .level = RQ_HEALTH_WARNING },
+        { "replica_offline", "a read replica is offline",
+          "a replica catches up by itself when it reconnects. If it is permanently lost, run rqctl node remove",
+          .judge = replica_offline, .level = RQ_HEALTH_WARNING, .of_cluster = true,
+          .detail = "The alarm is raised after 10 s, plus twice the replica's -raft-contact-interval" },
+        { "replica_lagging", "a read replica is lagging",
+          "wait for it to catch up. If this persists, check its link and its disk", .judge = replica_lagging,
+          .level = RQ_HEALTH_WARNING, .of_cluster = true,
+          .detail = "The replica is connected, but lacks a write that was committed more than 5 s ago" },
         { "two_clusters", "there are two clusters",
           "journalctl -t rq-consensus lists both: decide whose data to keep, and restart the other cluster's nodes "
           "with empty data directories",
@@ -533,7 +609,6 @@ static int flag_of(const alarm_facts *f, const row *r) {
 
 /* "databases shop, id 17 and 3 more: PROBLEM". Writes nothing if the store lists none. */
 static void name_databases(const alarm_facts *f, const row *r, char text[static ALARM_TEXT_BYTES]) {
-        enum { NAMES_BYTES = 200 };
         const json_t *affected = json_object_get(json_object_get(f->store, "alarm_databases"), r->name),
                      *first = json_object_get(affected, "first");
         const size_t count = (size_t) json_integer_value(json_object_get(affected, "count"));

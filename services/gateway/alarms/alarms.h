@@ -10,7 +10,7 @@
 #include "base/health.h"
 #include "tls/tls.h"
 
-enum { ALARMS_MAX = 44, ALARM_TEXT_BYTES = 320 };
+enum { ALARMS_MAX = 48, ALARM_TEXT_BYTES = 320 };
 
 typedef struct node_alarm {
         unsigned rank;           /* its place among those that are equally bad */

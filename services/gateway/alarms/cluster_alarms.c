@@ -17,15 +17,18 @@ static bool is_told(const json_t *all, const char *name) {
         return false;
 }
 
+/* A read replica raises these alarms while its link is down or slow. The leader reports that as a warning. */
+static bool is_of_link(const char *name) { return strcmp(name, "no_leader") == 0 || strcmp(name, "not_ready") == 0; }
+
 /* A member may have sent anything: what has no words is left out. */
-static void add(json_t *all, const json_t *list, const char *node, const char *level) {
+static void add(json_t *all, const json_t *list, const char *node, bool is_replica, const char *level) {
         const json_t *alarm;
         size_t i;
         json_array_foreach(list, i, alarm) {
                 const bool of_cluster = json_is_true(json_object_get(alarm, "of_cluster"));
                 const char *name = text_of(alarm, "name"), *text = text_of(alarm, "text");
                 if (strcmp(text_of(alarm, "level"), level) != 0 || name[0] == '\0' || text[0] == '\0' ||
-                    (of_cluster && is_told(all, name)))
+                    (of_cluster && is_told(all, name)) || (is_replica && is_of_link(name)))
                         continue;
                 (void) json_array_append_new(all, json_pack("{s:s, s:s, s:s, s:s, s:s}", "node", of_cluster ? "" : node,
                                                             "name", name, "level", level, "text", text, "remedy",
@@ -39,9 +42,10 @@ json_t *cluster_alarms(const json_t *own, const char *own_id, const json_t *node
         const json_t *node;
         size_t n;
         for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
-                add(all, own, json_array_size(nodes) > 1 ? own_id : "", levels[i]);
+                add(all, own, json_array_size(nodes) > 1 ? own_id : "", false, levels[i]);
                 json_array_foreach(nodes, n, node)
-                        add(all, json_object_get(node, "alarms"), text_of(node, "id"), levels[i]);
+                        add(all, json_object_get(node, "alarms"), text_of(node, "id"),
+                            json_is_true(json_object_get(node, "read_replica")), levels[i]);
         }
         return all;
 }

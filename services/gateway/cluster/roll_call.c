@@ -108,6 +108,7 @@ static void on_members_known(exchange *ex) {
                 roll_member *m = &c->members[c->count++];
                 (void) snprintf(m->id, sizeof m->id, "%s", id);
                 m->is_reachable = json_is_true(json_object_get(node, "reachable"));
+                m->is_replica = json_is_true(json_object_get(node, "read_replica"));
                 m->next_database = c->question.first_database;
         }
         if (c->count == 0) {
@@ -196,7 +197,8 @@ static void take_reply(gateway *gw, uint64_t member, rq_bytes message) {
                         else
                                 take_access(c, m, message.data);
                 }
-                is_complete &= m->is_confirmed || (c->question.skips_unreachable && !m->is_reachable);
+                is_complete &= m->is_confirmed ||
+                               ((c->question.skips_unreachable || m->is_replica) && !m->is_reachable);
         }
         if (is_complete)
                 finish(ex);

@@ -11,6 +11,7 @@ enum { ROLL_MESSAGE_BYTES_MAX = 8 * 1024 }; /* consensus relays no more */
 typedef struct roll_member {
         char id[NODE_TEXT_BYTES];
         bool is_reachable;        /* when the call began */
+        bool is_replica;
         bool has_replied;         /* otherwise what follows is zero */
         bool is_confirmed;        /* it enforces the index that was asked for, or has sent all of its usage */
         bool has_admin;           /* its users file has a user with `all` */
@@ -27,7 +28,7 @@ typedef struct roll {
 typedef struct roll_question {
         uint64_t index;         /* of the access catalog; 0: any */
         uint64_t wait_us;
-        bool skips_unreachable; /* don't wait for members without a connection */
+        bool skips_unreachable; /* don't wait for voters without a connection; such replicas are never waited for */
         /* Asks for the usage of these databases instead, from OPERATOR_LEVEL on. Gets each row (core/usage.h) once. */
         void (*on_usage)(exchange *client, const uint8_t *row);
         uint64_t first_database, last_database;

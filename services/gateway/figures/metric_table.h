@@ -61,6 +61,7 @@
         X(rq_peer_lag_entries, GAUGE, "peer",                                                                          \
           "Replication lag of the member, in log entries. Reported only by the leader")                                \
         X(rq_peer_silence_seconds, GAUGE, "peer", "Time since the member last responded. Reported only by the leader") \
+        X(rq_peer_is_replica, GAUGE, "peer", "1 if the member is a read replica, else 0. Reported only by the leader") \
         X(rq_log_size_bytes, GAUGE, "", "Size of the Raft log on disk")                                                \
         X(rq_witness_log_bytes, GAUGE, "",                                                                             \
           "Size of the log that the witness retains for a full node. Reported only with a witness")                    \

@@ -266,6 +266,10 @@ static void put_peers(json_t *of_consensus, figure_writer *w) {
         json_array_foreach(progress, i, peer)
                 w->value(w, labelled("peer", json_string_value(json_object_get(peer, "id"))),
                          (double) (last - json_integer_value(json_object_get(peer, "match"))));
+        begin(w, METRIC_rq_peer_is_replica);
+        json_array_foreach(progress, i, peer)
+                w->value(w, labelled("peer", json_string_value(json_object_get(peer, "id"))),
+                         json_object_get(peer, "replica") != NULL);
         begin(w, METRIC_rq_peer_silence_seconds);
         json_array_foreach(progress, i, peer) {
                 const json_t *silent = json_object_get(peer, "silent_us");

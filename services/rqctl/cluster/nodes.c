@@ -314,7 +314,7 @@ void control_drain(control *c, int count, char **words) {
                              stderr);
         else if (!c->s.failed)
                 control_done(c, "%s can be stopped now.%s", name != NULL ? name : "The node",
-                             leads ? " It is the only node: the database will be unavailable." : "");
+                             leads ? " No other node can lead: the database will be unavailable." : "");
 }
 
 void control_undrain(control *c, int count, char **words) {

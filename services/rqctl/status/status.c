@@ -5,10 +5,12 @@
 #include <time.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/json_text.h"
 #include "client/session/other_databases.h"
 #include "client/show/text.h"
 #include "status/disk_use.h"
+#include "status/replicas.h"
 #include "status/tasks.h"
 #include "task/documents.h"
 
@@ -19,6 +21,7 @@ typedef struct view {
         rq_buf rows;      /* as JSON, with commas between them */
         rq_buf critical, warnings; /* what is wrong: a line each, and one with what to do */
         rq_buf silent;    /* likewise, nodes that don't answer. They come last: the others say what follows from it */
+        rq_buf notices;   /* likewise, warnings about read replicas, which don't change the exit status */
         rq_buf restarts;  /* nodes with settings that wait for a restart: a line each */
         rq_buf priorities; /* of the voters, and why the preferred one does not lead */
         rq_buf told;      /* names of the cluster's alarms that were shown already, with a blank behind each */
@@ -36,6 +39,7 @@ typedef struct view {
         name_list switches; /* of the catalog, that are on in the selected database */
         bool has_indirect;  /* a reachable node could not be asked for its own status */
         disk_use disk;
+        replicas replicas;
 } view;
 
 /* Whether another node has told of this trouble of the cluster. */
@@ -63,7 +67,8 @@ static void complain_as_json(rq_buf *to, const char *level, rq_bytes id, rq_byte
 static void complain(view *v, rq_buf *to, const json_value *node, rq_bytes text, rq_bytes remedy) {
         const rq_bytes id = node != NULL ? json_member(node, "id")->text : rq_bytes_text("");
         if (v->c->s.json_errors) {
-                complain_as_json(to, to == &v->warnings ? "warning" : "critical", id, text, remedy);
+                const bool is_warning = to == &v->warnings || to == &v->notices;
+                complain_as_json(to, is_warning ? "warning" : "critical", id, text, remedy);
                 return;
         }
         (void) rq_buf_printf(to, "%.*s%s%.*s\n", (int) id.size, (const char *) id.data, node != NULL ? ": " : "",
@@ -127,9 +132,20 @@ static void note_common(view *v, const json_value *status) {
         }
 }
 
-/* Notes the alarms of a node that answers. A node of version 0.2 has no list of them, and only says whether it is
- * ready. */
-static void look_for_problems(view *v, const json_value *node, const json_value *status) {
+/* The list for an alarm. NULL: the problem is reported in other words. */
+static rq_buf *list_for(view *v, const json_value *alarm, bool is_replica) {
+        const json_value *name = json_member(alarm, "name");
+        if (document_is(name, "replica_offline") ||
+            (is_replica && (document_is(name, "no_leader") || document_is(name, "not_ready"))))
+                return NULL;
+        return document_is(name, "replica_lagging")                   ? &v->notices
+               : document_is(json_member(alarm, "level"), "critical") ? &v->critical
+                                                                      : &v->warnings;
+}
+
+/* Notes the alarms of a node. A node of version 0.2 has no list of them, and only says whether it is ready.
+ * is_replica: the leader's view explains why it is not ready. */
+static void look_for_problems(view *v, const json_value *node, const json_value *status, bool is_replica) {
         const json_value *alarms = json_member(status, "alarms");
         const json_value *settings = json_member(status, "settings_for_restart"), *id = json_member(node, "id");
         if (settings != NULL && settings->text.size > 0 && id != NULL)
@@ -140,10 +156,10 @@ static void look_for_problems(view *v, const json_value *node, const json_value 
                 complain(v, &v->critical, node, rq_bytes_text("not ready"), (rq_bytes) {0});
         for (const json_value *a = alarms != NULL ? alarms->first : NULL; a != NULL; a = a->next) {
                 const json_value *text = json_member(a, "text"), *remedy = json_member(a, "remedy");
-                if (is_told(v, a))
+                rq_buf *list = list_for(v, a, is_replica);
+                if (list == NULL || is_told(v, a))
                         continue;
-                complain(v, document_is(json_member(a, "level"), "critical") ? &v->critical : &v->warnings,
-                         document_is_true(json_member(a, "of_cluster")) ? NULL : node,
+                complain(v, list, document_is_true(json_member(a, "of_cluster")) ? NULL : node,
                          text != NULL ? text->text : (rq_bytes) {0}, remedy != NULL ? remedy->text : (rq_bytes) {0});
         }
 }
@@ -172,10 +188,11 @@ static bool catches_up(const json_value *status) {
         return document_is_true(document_find(status, "store.catching_up"));
 }
 
-static void put_state(rq_buf *row, const json_value *status, const char *unknown, bool all) {
+static void put_state(rq_buf *row, const json_value *seen, const json_value *status, const char *unknown, bool all) {
         const char *state = status == NULL                                             ? unknown
                             : document_is_true(document_find(status, "http.draining")) ? "drained"
                             : catches_up(status)                                       ? "not ready"
+                            : document_is_true(json_member(seen, "lagging"))           ? "lagging"
                             : document_is_true(document_find(status, "store.ready"))   ? "ready"
                                                                                        : "not ready";
         if (all || status == NULL || strcmp(state, "drained") == 0)
@@ -258,7 +275,7 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
                 if (all)
                         cell_put_text(&row, "");
         } else {
-                put_state(&row, status, unknown, all);
+                put_state(&row, seen, status, unknown, all);
         }
         if (all) {
                 cell_put(&row, document_find(status, "settings_for_restart"));
@@ -311,16 +328,74 @@ static void note_databases(view *v, const json_value *status, bool leads) {
         }
 }
 
+/* NULL: it has not responded. The status lives as long as answer and tree. */
+static const json_value *ask_status(control *c, const json_value *place, unsigned timeout_ms, http_answer *answer,
+                                    answer_tree *tree) {
+        const json_value *status = NULL;
+        RQ_CLEANUP(rq_freep)
+        char *address = place != NULL ? strndup((const char *) place->text.data, place->text.size) : NULL;
+        if (address == NULL || address[0] == '\0' || timeout_ms == 0)
+                return NULL;
+        http_client http = http_to_node(&c->s.http, address);
+        http.timeout_ms = timeout_ms;
+        return document_ask(&http, "GET", "status", answer, tree, &status) ? status : NULL;
+}
+
+static bool differs(view *v, const json_value *node, const json_value *seen) {
+        if (!document_is(json_member(seen, "outcomes"), "different"))
+                return false;
+        complain(v, &v->critical, node, rq_bytes_text("its database differs from the other nodes' databases"),
+                 rq_bytes_text("see \"When nodes differ\" in the manual"));
+        return true;
+}
+
+/* Without its own status, its alarms are those that it has lately sent to the leader. */
+static void look_at_replica(view *v, const json_value *node, const json_value *leaders_view) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        replicas *r = &v->replicas;
+        const json_value *seen = seen_by_leader(leaders_view, node), *id = json_member(node, "id");
+        const replica_state state = replica_state_of(node, seen);
+        const uint64_t begun_us = rq_clock_mono_us();
+        const json_value *status = ask_status(v->c, address_of(node, seen), replicas_timeout_ms(r, seen, state),
+                                              &answer, &tree);
+        r->spent_us += rq_clock_mono_us() - begun_us;
+        if (is_from_another(status, node))
+                status = NULL;
+        const json_value *said = status != NULL || state == REPLICA_OFFLINE ? status : seen;
+        if (status != NULL && id != NULL) {
+                note_common(v, status);
+                note_databases(v, status, false);
+                disk_use_note(&v->disk, id->text, status);
+        }
+        if (status != NULL || json_member(said, "alarms") != NULL)
+                look_for_problems(v, node, said, state == REPLICA_LAGGING || leaders_view == NULL);
+        if (state == REPLICA_OFFLINE && id != NULL && !is_reported_away(leaders_view, node))
+                name_list_add(&r->offline, id->text);
+        r->unasked += status == NULL && state != REPLICA_OFFLINE;
+        const bool is_notable = differs(v, node, seen) || state == REPLICA_OFFLINE || state == REPLICA_LAGGING ||
+                                document_first(said, "alarms") != NULL;
+        if (is_notable || r->count <= REPLICAS_LISTED_MAX || v->c->s.style.form == ROWS_JSON)
+                add_row(v, node, seen, status, replica_state_text(state));
+        else
+                r->omitted++;
+}
+
+static void report_offline_replicas(view *v) {
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        if (v->replicas.offline.count > 0 &&
+            rq_buf_printf(&text, "read replicas are offline: %s", v->replicas.offline.text) >= 0)
+                complain(v, &v->notices, NULL, rq_buf_bytes(&text),
+                         rq_bytes_text("a replica catches up by itself when it reconnects. If it is permanently lost, "
+                                       "run rqctl node remove"));
+}
+
 static void look_at_node(view *v, const json_value *node, const json_value *leaders_view) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        const json_value *status = NULL, *seen = seen_by_leader(leaders_view, node), *place = address_of(node, seen);
-        RQ_CLEANUP(rq_freep)
-        char *address = place != NULL ? strndup((const char *) place->text.data, place->text.size) : NULL;
-        http_client http = http_to_node(&v->c->s.http, address != NULL ? address : "");
-        http.timeout_ms = NODE_WAIT_MS;
-        const bool responds = address != NULL && address[0] != '\0' &&
-                              document_ask(&http, "GET", "status", &answer, &tree, &status),
+        const json_value *seen = seen_by_leader(leaders_view, node),
+                         *status = ask_status(v->c, address_of(node, seen), NODE_WAIT_MS, &answer, &tree);
+        const bool responds = status != NULL,
                    known = responds && !is_from_another(status, node),
                    is_indirect = responds && !known && document_is_true(json_member(node, "reachable"));
         v->led = v->led || document_is_true(json_member(node, "leader"));
@@ -330,11 +405,9 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
         if (known && json_member(node, "id") != NULL)
                 disk_use_note(&v->disk, json_member(node, "id")->text, status);
         add_row(v, node, seen, known ? status : NULL, is_indirect ? "reachable" : "?");
-        if (document_is(json_member(seen, "outcomes"), "different"))
-                complain(v, &v->critical, node, rq_bytes_text("its database differs from the other nodes' databases"),
-                         rq_bytes_text("see \"When nodes differ\" in the manual"));
+        (void) differs(v, node, seen);
         if (known)
-                look_for_problems(v, node, status);
+                look_for_problems(v, node, status, false);
         else if (!is_indirect && !is_witness_there(node, seen) && /* a witness has no HTTP */
                  !is_reported_away(leaders_view, node))
                 report_unresponsive(v, node, responds ? &(http_answer) {0} : &answer);
@@ -342,7 +415,7 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
 
 /* Shows the worst trouble as the first line. */
 static void show_verdict(const view *v) {
-        const rq_buf *worst = v->critical.size > 0 ? &v->critical : &v->warnings;
+        const rq_buf *worst = v->critical.size > 0 ? &v->critical : v->warnings.size > 0 ? &v->warnings : &v->notices;
         const uint8_t *end = worst->size > 0 ? memchr(worst->data, '\n', worst->size) : NULL;
         if (end == NULL)
                 return;
@@ -433,6 +506,8 @@ static void show(view *v) {
                          "\"named_databases\"]"
                        : "[\"node\",\"role\",\"address\",\"behind\",\"database\",\"free\",\"state\"]",
                    rq_buf_bytes(&v->rows));
+        if (!all)
+                replicas_show(&v->replicas, s->out);
         if (!all && v->version[0] != '\0')
                 (void) fprintf(s->out, "%s %s. %s%s.\n", v->versions_differ ? "Versions differ: one is" : "Version",
                                v->version,
@@ -455,21 +530,17 @@ static void show(view *v) {
         (void) fflush(s->out);
         put_problems(s, &v->critical);
         put_problems(s, &v->warnings);
+        put_problems(s, &v->notices);
         s->failed = s->failed || v->critical.size + v->warnings.size > 0;
 }
 
 /* Asks the leader for its view of the others: only the leader knows their lag and whether their content differs. */
 static const json_value *ask_leader(control *c, const json_value *nodes, http_answer *answer, answer_tree *tree) {
-        const json_value *status = NULL;
         for (const json_value *n = nodes->first; n != NULL; n = n->next) {
-                const json_value *place = json_member(n, "api_addr");
-                if (!document_is_true(json_member(n, "leader")) || place == NULL)
+                if (!document_is_true(json_member(n, "leader")))
                         continue;
-                RQ_CLEANUP(rq_freep) char *address = strndup((const char *) place->text.data, place->text.size);
-                http_client http = http_to_node(&c->s.http, address != NULL ? address : "");
-                http.timeout_ms = NODE_WAIT_MS;
-                const bool responds = document_ask(&http, "GET", "status", answer, tree, &status);
-                return responds && !is_from_another(status, n) ? status : NULL;
+                const json_value *status = ask_status(c, json_member(n, "api_addr"), NODE_WAIT_MS, answer, tree);
+                return is_from_another(status, n) ? NULL : status;
         }
         return NULL;
 }
@@ -546,7 +617,10 @@ static void look(control *c) {
                                 (const char *) writes->text.data);
         note_priorities(&v.priorities, leaders_view);
         for (const json_value *n = nodes != NULL ? nodes->first : NULL; n != NULL; n = n->next)
-                look_at_node(&v, n, leaders_view);
+                v.replicas.count += replica_is(n, seen_by_leader(leaders_view, n));
+        for (const json_value *n = nodes != NULL ? nodes->first : NULL; n != NULL; n = n->next)
+                (replica_is(n, seen_by_leader(leaders_view, n)) ? look_at_replica : look_at_node)(&v, n, leaders_view);
+        report_offline_replicas(&v);
         (void) rq_buf_append_bytes(&v.critical, rq_buf_bytes(&v.silent));
         if (!v.led && (v.told.size == 0 || memmem(v.told.data, v.told.size, "no_leader ", 10) == NULL))
                 complain(&v, &v.critical, NULL, rq_bytes_text("there is no leader: writes are blocked"),
@@ -556,6 +630,7 @@ static void look(control *c) {
         rq_buf_done(&v.critical);
         rq_buf_done(&v.warnings);
         rq_buf_done(&v.silent);
+        rq_buf_done(&v.notices);
         rq_buf_done(&v.told);
         rq_buf_done(&v.priorities);
         rq_buf_done(&v.restarts);

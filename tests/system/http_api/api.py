@@ -253,7 +253,7 @@ def metrics_text(response):
             return f"the reference has the type and labels {declared[name]}: {line}"
         values[name] = float(match[2])
     sometimes = {"rq_alarm_raised", "rq_clock_offset_seconds", "rq_last_backup_time_seconds", "rq_certificate_expiry_time_seconds", "rq_node_certificate_expiry_time_seconds", "rq_peer_lag_entries",
-                 "rq_peer_silence_seconds"} | {name for name in listed if name.startswith(("rq_backup_", "rq_cdc_", "rq_changes_"))} # auto_backup.py, cdc.py and subscribers.py look for these
+                 "rq_peer_is_replica", "rq_peer_silence_seconds"} | {name for name in listed if name.startswith(("rq_backup_", "rq_cdc_", "rq_changes_"))} # auto_backup.py, cdc.py and subscribers.py look for these
     sometimes |= {"rq_one_disk_since_seconds", "rq_witness_log_bytes", "rq_witness_log_limit_bytes"} # only in a cluster with a witness
     sometimes |= {"rq_named_databases", "rq_named_databases_size_bytes"} # only once a named database has been created
     missing = listed - set(values) - sometimes

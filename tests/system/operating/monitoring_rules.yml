@@ -109,6 +109,9 @@ tests:
       - {series: 'rq_leader_changes_total{instance="a"}', values: '0x5 8x30'}
       - {series: 'rq_leader_changes_total{instance="b"}', values: '0x5 2x30'}
       - {series: 'rq_peer_silence_seconds{peer="n2", instance="a"}', values: '1x5 600x30'}
+      - {series: 'rq_peer_is_replica{peer="n2", instance="a"}', values: '0x35'}
+      - {series: 'rq_peer_silence_seconds{peer="r1", instance="a"}', values: '600x35'}
+      - {series: 'rq_peer_is_replica{peer="r1", instance="a"}', values: '1x35'}
       - {series: 'rq_peer_silence_seconds{peer="n3", instance="a"}', values: '1x35'}
       - {series: 'rq_alarm{alarm="backups_late", job="rq", instance="a"}', values: '0x5 1x30'}
       - {series: 'rq_alarm{alarm="backups_late", job="rq", instance="b"}', values: '0x5 1x30'}

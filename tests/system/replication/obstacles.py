@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import pathlib
+import signal
 import sqlite3
 import sys
 import time
@@ -13,7 +14,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from replication import bad_writes
 import cases
-from cluster_nodes import ask, execute, led, query, state_of, wait_for
+from cluster_nodes import ask, execute, led, processes, query, signal_all, state_of, wait_for
 from rqnode import HttpTimeout
 
 SOON = 60.0     # seconds, on a busy machine
@@ -148,6 +149,28 @@ def one_that_comes_while_a_node_is_down(c):
     c.check(restarts(away) == 0, "who was away knew before it met the entry")
 
 
+def one_that_offline_replicas_may_have(c):
+    """Only the replicas to which the write was sent are waited for, and an alarm names them."""
+    leader = c.node("n1", *fragile(c))
+    leader.wait_ready()
+    execute(leader, "CREATE TABLE t(v)", "INSERT INTO t VALUES(1)")
+    replicas = [c.node(name, *fragile(c), "-raft-non-voter", "-join", leader.raft_address()) for name in ("r1", "r2", "r3")]
+    same_rows(c, replicas, [1], "at first")
+    replicas[0].stop()
+    for replica in replicas[1:]:
+        signal_all(processes(replica, "rq-store"), signal.SIGSTOP)
+    ask(leader, "POST", "/db/execute?timeout=1s", ["INSERT INTO t VALUES(fragile(13))"])
+    for replica in replicas[1:]:
+        replica.kill_tree()
+    wait_for("the alarm", SOON, lambda: [a for a in json.loads(ask(leader, "GET", "/status?key=alarms").body) if a["name"] == "writes_wait" and
+                                         sorted(a["text"].split(": ")[-1].split(", ")) == ["r2", "r3"]], 0.2)
+    for name in ("r2", "r3"):
+        c.check(ask(leader, "DELETE", "/remove", {"id": name}, timeout=40.0).status == 200, name + " is removed")
+    writes_go_on(c, leader, 3)
+    replicas[0].start()
+    same_rows(c, [leader, replicas[0]], [1, 3], "afterwards")
+
+
 def one_that_says_the_file_is_damaged(c):
     cluster = c.started(3, fragile(c))
     execute(cluster[0], "CREATE TABLE t(v)", "INSERT INTO t VALUES(1)")
@@ -237,6 +260,6 @@ def a_read_that_crashes_the_store(c):
 if __name__ == "__main__":
     sys.exit(cases.main((one_that_crashes_every_store, one_that_crashes_one_store, one_that_only_a_node_has_that_is_gone,
                          one_that_only_a_node_has_that_is_being_removed, one_that_a_connected_node_does_not_get_to, one_that_comes_while_a_node_is_down,
-                         one_that_says_the_file_is_damaged, one_that_never_ends, loads_that_never_end, a_file_that_no_node_can_verify,
+                         one_that_offline_replicas_may_have, one_that_says_the_file_is_damaged, one_that_never_ends, loads_that_never_end, a_file_that_no_node_can_verify,
                          one_of_large_values_that_never_ends, a_read_that_crashes_the_store), cases.Case, cases.arguments(__doc__).parse_args(),
                         lambda test: None if bad_writes.has_compiler() else "needs a C compiler"))

@@ -17,6 +17,16 @@ function roleOf(n, more) {
   return n.voter || more.suffrage === "voter" ? "follower" : "read replica";
 }
 
+/** "" if there are no read replicas. @param {any[]} nodes @param {Map<string, any>} told */
+function replicaSummary(nodes, told) {
+  const replicas = nodes.filter((n) => roleOf(n, told.get(n.id) ?? {}) === "read replica");
+  const offline = replicas.filter((n) => !n.reachable).length;
+  return replicas.length === 0 ? "" : `${counted(replicas.length, "read replica")}, ${offline === 0 ? "none" : count(offline)} offline.`;
+}
+
+/** Voters first, then the read replicas that are offline. @param {any} n */
+const rankOf = (n) => (n.voter ? 0 : n.reachable ? 2 : 1);
+
 /** The address of a node's own console. @param {string} address */
 function consoleOf(address) {
   try {
@@ -72,6 +82,8 @@ async function namedSettings() {
 class ClusterPage {
   constructor() {
     this.members = h("tbody");
+    this.replicas = h("p.replicas", { hidden: true });
+    this.preference = h("p.preference", { hidden: true });
     this.writes = h("p.writes", { hidden: true });
     this.lastBackup = h("p.last-backup");
     this.own = h("dl.figures");
@@ -81,9 +93,9 @@ class ClusterPage {
     this.services = h("tbody");
     this.message = h("p.message", { role: "status", hidden: true });
     this.blind = false; // the message says that the node can't be asked
-    this.element = h("div.cluster", {}, h("h2", {}, "Members"), this.message,
+    this.element = h("div.cluster", {}, h("h2", {}, "Members"), this.message, this.replicas,
       h("div.wide", {}, h("table.stacked", {}, h("thead", {}, h("tr", {}, ["Node", "Role", "Address", "Round trip", "Lag", "SQLite"].map((t) => h("th", {}, t)), h("td"))), this.members)),
-      this.writes, this.lastBackup, h("h2", {}, `This node, ${session.node}`), this.own,
+      this.preference, this.writes, this.lastBackup, h("h2", {}, `This node, ${session.node}`), this.own,
       h("div.wide", {}, h("table.stacked", {}, h("thead", {}, h("tr", {}, ["Service", "State", "Since", "Restarts"].map((t) => h("th", {}, t)))), this.services)),
       h("h2", {}, "Disk usage"),
       h("div.wide", {}, h("table.stacked.disk", {}, h("thead", {}, h("tr", {}, ["Data", "Size", "Expires"].map((t) => h("th", {}, t)))), this.disk)),
@@ -101,6 +113,9 @@ class ClusterPage {
       const direct = { headers: { "X-Rq-Addresses": "direct" } }; // rq-proxy would list its own address
       const [{ nodes }, status] = await Promise.all([json("/nodes?ver=2&nonvoters", direct), json("/status")]);
       const told = new Map((status.store?.nodes ?? []).map((/** @type {any} */ n) => [n.id, n]));
+      this.replicas.textContent = replicaSummary(nodes, told);
+      this.replicas.hidden = this.replicas.textContent === "";
+      nodes.sort((/** @type {any} */ a, /** @type {any} */ b) => rankOf(a) - rankOf(b));
       renew(this.members, nodes.map((/** @type {any} */ n) => this.member(n, told.get(n.id) ?? {}, nodes.length)));
       this.show(status);
       this.showSettings(databaseName === "" ? status.store?.settings : await namedSettings());
@@ -118,15 +133,17 @@ class ClusterPage {
       : h("button", { hidden: !may("leader-ops"), onclick: () => this.lead(n.id) }, "Make leader");
     const remove = h("button", { hidden: !may("remove"), disabled: size < 2, onclick: () => this.remove(n, size) }, "Remove …");
     return h("tr", { "data-key": `${n.id} ${size}` }, h("th", { scope: "row" }, url ? h("a", { href: url }, n.id) : n.id, n.id === session.node ? h("small", {}, " this node") : null),
-      h("td", {}, h(`span.role${n.leader ? ".leads" : ""}`, {}, role)), h("td", {}, h("code", {}, n.addr)),
-      n.reachable ? h("td.numeric", { "data-title": n.id === session.node ? null : "Round trip" }, n.id === session.node ? "" : seconds(n.time)) : h("td.error", { title: n.error }, "unreachable"),
-      h("td.numeric", { title: "Log entries behind the leader", "data-title": "Lag" }, n.lag === undefined && !n.leader ? "–" : counted(n.lag ?? 0, "entry", "entries")),
+      h("td", {}, h(`span.role${n.leader ? ".leads" : ""}`, {}, role), more.priority ? h("small", {}, ` priority ${more.priority}`) : null), h("td", {}, h("code", {}, n.addr)),
+      n.reachable ? h("td.numeric", { "data-title": n.id === session.node ? null : "Round trip" }, n.id === session.node ? "" : seconds(n.time)) : role === "read replica" ? h("td", { title: n.error }, "offline") : h("td.error", { title: n.error }, "unreachable"),
+      h("td.numeric", { title: "Log entries behind the leader", "data-title": "Lag" }, n.lag === undefined && !n.leader ? "–" : counted(n.lag ?? 0, "entry", "entries"), more.lagging && n.reachable ? h("small", {}, " lagging") : null),
       h("td", { "data-title": "SQLite" }, more.sqlite_version ?? ""), h("td.actions", {}, lead, remove));
   }
 
   /** @param {any} status */
   show(status) {
     const store = status.store ?? {}, sqlite = store.sqlite3 ?? {}, raft = store.raft ?? {};
+    this.preference.hidden = !raft.preferred_leader;
+    this.preference.textContent = raft.preferred_leader ? `Leadership has not returned to ${raft.preferred_leader.id}: ${raft.preferred_leader.reason}.` : "";
     this.writes.hidden = !raft.witness;
     this.writes.textContent = raft.witness ? `Writes are ${raft.witness.text}.` : "";
     this.writes.classList.toggle("error", Boolean(raft.witness?.one_disk_since_s));
