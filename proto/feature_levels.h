@@ -26,6 +26,7 @@ enum {
         SHORT_TOKENS_LEVEL     = 7, /* all gateways accept tokens of the short form (gateway/auth/token_text.h) */
         OPERATOR_LEVEL         = 7, /* a database can be restored in place, and gateways report usage to each other */
         QUEUED_LOCK_LEVEL      = 8, /* a request for the write lock waits for as long as the coordinator probes */
+        REPLICAS_LEVEL         = 8, /* read replicas call only voters, and nobody calls them; there may be over 31 */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */

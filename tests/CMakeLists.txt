@@ -59,6 +59,7 @@ foreach(name rq_clock_mono_us ipc_connector_link ipc_link_send peers_is_up peers
              peers_snapshot_disconnect peers_send_snapshot_offer node_wake)
   target_link_options(consensus_test_snapshot_out PRIVATE -Wl,--wrap=${name})
 endforeach()
+target_link_libraries(consensus_test_peers_replicas PRIVATE PkgConfig::ZSTD)
 foreach(name peers_is_up peers_send_snapshot_reply node_wake)
   target_link_options(consensus_test_snapshot_in PRIVATE -Wl,--wrap=${name})
 endforeach()

@@ -18,7 +18,7 @@ rq_consensus_library(rq_consensus_io io)
 target_link_libraries(rq_consensus_io PUBLIC rq_base rq_folder rq_loop rq_proto Threads::Threads)
 
 rq_consensus_library(rq_consensus_peer peer)
-target_link_libraries(rq_consensus_peer PUBLIC rq_consensus_core rq_loop rq_log rq_tls PRIVATE PkgConfig::OPENSSL PkgConfig::SODIUM Threads::Threads)
+target_link_libraries(rq_consensus_peer PUBLIC rq_consensus_core rq_loop rq_log rq_tls PRIVATE PkgConfig::OPENSSL PkgConfig::SODIUM PkgConfig::ZSTD Threads::Threads)
 
 rq_consensus_library(rq_consensus_parts commands node status leadership startup requests replication admission storage
                      membership compare snapshot witness cluster context)

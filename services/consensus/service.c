@@ -59,7 +59,7 @@ static rq_err open_peers(consensus *c) {
                 .tls = c->node.tls, .tls_transition = config->tls_transition,
                 .self = {
                         .cluster_id = c->node.cluster_id, .disk_uuid = c->node.identity.disk_uuid,
-                        .witness = config->witness, .priority = config->priority,
+                        .witness = config->witness, .priority = config->priority, .dials_only = config->stays_learner,
                         .contact_interval_ms = (uint32_t) (config->contact_interval_us / 1000),
                         .expect = bootstraps ? (uint16_t) config->bootstrap_expect : 0,
                 },

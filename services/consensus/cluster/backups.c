@@ -94,10 +94,14 @@ static const backups_word *word_of(const struct backups *b, raft_id id) {
         return NULL;
 }
 
+static bool is_fresh(const struct backups *b, raft_id from, uint64_t heard_us, uint64_t now_us) {
+        return now_us - heard_us < FRESH_US + peers_report_interval_us(b->node->peers, from);
+}
+
 static bool can_make(const struct backups *b, raft_id id, uint64_t now_us) {
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 if (b->said[i].id == id && id != 0)
-                        return b->said[i].word.able && now_us - b->said[i].heard_us < FRESH_US &&
+                        return b->said[i].word.able && is_fresh(b, id, b->said[i].heard_us, now_us) &&
                                peers_is_up(b->node->peers, id);
         return false;
 }
@@ -121,7 +125,7 @@ static void look_who_makes(struct backups *b, const membership *m, uint64_t now_
                 b->maker = choose_maker(b, m, now_us);
                 b->maker_by = b->node->raft_id;
                 b->maker_us = now_us;
-        } else if (b->maker_by != node_leader(b->node) || now_us - b->maker_us >= FRESH_US) {
+        } else if (b->maker_by != node_leader(b->node) || !is_fresh(b, b->maker_by, b->maker_us, now_us)) {
                 b->maker = b->maker_by = 0;
         }
 }

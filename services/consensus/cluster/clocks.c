@@ -59,7 +59,7 @@ int64_t clocks_ahead_us(const struct clocks *k, const membership *m, uint64_t ow
                 const member *one = speaker(k, i, m, now_us);
                 if (one != NULL && !one->witness) {
                         ahead[count++] = k->said[i].start_us - own_start_us;
-                        fresh = fresh || now_us - k->said[i].heard_us < CLOCKS_FRESH_US;
+                        fresh = fresh || now_us - k->said[i].heard_us < CLOCKS_FRESH_US + k->report_us;
                 }
         }
         *ret_count = fresh ? count : 0;
@@ -92,6 +92,7 @@ int64_t clocks_judge(const struct clocks *k, const membership *m, uint64_t own_w
 /* --- the service ------------------------------------------------------------ */
 
 void clocks_on_clock(struct clocks *k, const peer_clock *said) {
+        k->report_us = peers_report_interval_us(k->node->peers, said->from);
         clocks_take(k, said->from, said->wall_us, rq_clock_mono_us());
 }
 

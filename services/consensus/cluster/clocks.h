@@ -25,6 +25,7 @@ struct clocks {
         /* What each member's clock said when our monotonic clock was 0, since our wall clock may be
          * set at any time. id 0: the place is free. */
         struct { raft_id id; int64_t start_us; uint64_t heard_us; } said[MEMBERSHIP_COUNT_MAX];
+        uint64_t report_us;      /* how much longer readings take to come, on a metered link */
         int64_t off_us;          /* how far our clock was off at the last look; 0: it was right, or nobody knew */
         uint64_t right_start_us; /* for this node's services: what the right clock said when our monotonic
                                   * clock was 0. 0: ours is right */

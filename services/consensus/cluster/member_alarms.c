@@ -87,7 +87,8 @@ rq_err member_alarms_on_own(struct member_alarms *a, ipc_link *link, const ipc_f
 rq_bytes member_alarms_of(const struct member_alarms *a, raft_id id) {
         const uint64_t now_us = rq_clock_mono_us();
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
-                if (a->of[i].id == id && a->of[i].said_us != 0 && now_us < a->of[i].said_us + FRESH_US)
+                if (a->of[i].id == id && a->of[i].said_us != 0 &&
+                    now_us < a->of[i].said_us + FRESH_US + peers_report_interval_us(a->node->peers, id))
                         return rq_buf_bytes(&a->of[i].list);
         return (rq_bytes) {0};
 }

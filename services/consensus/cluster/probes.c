@@ -24,11 +24,12 @@ struct probes {
         consensus_probe list[WAITERS_MAX];
 };
 
+/* Read replicas are not asked: they may be many, far away or metered, and their connections tell enough. */
 static void ask_members(node_context *node, consensus_probe *probe, uint64_t number) {
         const membership *m = node_members(node);
         for (uint32_t i = 0; m != NULL && i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (id == node->raft_id || peers_send_ping(node->peers, id, number) < 0)
+                if (id == node->raft_id || m->members[i].stays || peers_send_ping(node->peers, id, number) < 0)
                         continue; /* not connected, or an older build, which doesn't answer */
                 probe->asked[probe->count++] = (probed) { .id = id };
                 probe->open_count++;

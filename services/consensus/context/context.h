@@ -134,6 +134,11 @@ static inline bool node_is_active_member(const node_context *node) {
         return node_is_member(node) && !node_is_stopping(node);
 }
 
+static inline bool node_is_replica(const node_context *node) {
+        const member *self = node_find_member(node, node->raft_id);
+        return self != NULL && self->stays;
+}
+
 /* Whether the node has a log that it can still write. */
 static inline bool node_has_writable_log(const node_context *node) {
         return !node_is_unformed(node) && !node_is_restarting(node);

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "feature_levels.h"
 #include "member_refusals.h"
 
 static void refuse(member_change *change, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -147,8 +148,12 @@ void member_change_drop(const membership *now, const bool *alive, raft_id id, me
 
 /* Checks a member against the new node, who. *ret_out: who replaces this member. False: the change
  * is refused. */
-static bool check_against(const member *m, bool answers, const member *who, bool *ret_out, member_change *change) {
-        const bool same_node = is_named(m, who->node_id), same_address = strcmp(m->raft_addr, who->raft_addr) == 0;
+static bool check_against(const member *m, bool answers, const member *who, uint32_t level, bool *ret_out,
+                          member_change *change) {
+        /* Nobody calls a read replica, and private networks use the same addresses. */
+        const bool may_share = level >= REPLICAS_LEVEL && (m->stays || who->stays);
+        const bool same_node = is_named(m, who->node_id);
+        const bool same_address = !may_share && strcmp(m->raft_addr, who->raft_addr) == 0;
         *ret_out = false;
         if (membership_raft_id(&m->disk_uuid) == membership_raft_id(&who->disk_uuid)) {
                 refuse(change,
@@ -192,7 +197,8 @@ static uint32_t voters_to_be(const membership *m, const char *but) {
         return count;
 }
 
-void member_change_join(const membership *now, const bool *alive, const member *who, member_change *ret_change) {
+void member_change_join(const membership *now, const bool *alive, const member *who, uint32_t level,
+                        member_change *ret_change) {
         bool out[MEMBERSHIP_COUNT_MAX] = {0};
         ret_change->verdict = MEMBER_CHANGE_NONE;
         for (uint32_t i = 0; i < now->count; i++) {
@@ -204,7 +210,7 @@ void member_change_join(const membership *now, const bool *alive, const member *
                 return;
         }
         for (uint32_t i = 0; i < now->count; i++)
-                if (!check_against(&now->members[i], alive[i], who, &out[i], ret_change))
+                if (!check_against(&now->members[i], alive[i], who, level, &out[i], ret_change))
                         return;
         ret_change->wanted = *now;
         take_out(&ret_change->wanted, out);

@@ -27,8 +27,9 @@ typedef struct member_change {
 /* now: the present membership, not a joint one. alive: which of its members answer, in the same
  * places; the leader itself does. */
 
-/* who: disk, node id and address of the node; with stays it isn't to become a voter. */
-void member_change_join(const membership *now, const bool *alive, const member *who, member_change *ret_change);
+/* who: disk, node id and address of the node; with stays it isn't to become a voter. level: the cluster's. */
+void member_change_join(const membership *now, const bool *alive, const member *who, uint32_t level,
+                        member_change *ret_change);
 /* Removes all members with this node id. */
 void member_change_remove(const membership *now, const bool *alive, const char *node_id, member_change *ret_change);
 /* Removes this member only. */

@@ -10,6 +10,12 @@ struct roster {
         bool listens_in_doubt; /* to a node that a configuration has removed which is not known to be committed */
 };
 
+/* A read replica never hears that another one was upgraded. One that wasn't still calls it. */
+static bool is_unheard_replica(const node_context *node, const member *m) {
+        return m->stays && node_is_replica(node) &&
+               (node->peers == NULL || !peers_is_up(node->peers, membership_raft_id(&m->disk_uuid)));
+}
+
 uint32_t roster_lowest_level(const struct roster *r, const char **ret_oldest) {
         const membership *m = node_members(r->node);
         uint32_t level = peer_build_level();
@@ -17,6 +23,8 @@ uint32_t roster_lowest_level(const struct roster *r, const char **ret_oldest) {
         for (uint32_t i = 0; m != NULL && i < m->count; i++) {
                 const uint32_t said = old_copies_level_of(r->old_copies, &m->members[i].disk_uuid);
                 if (said == 0 || said >= level || m->members[i].witness) /* it runs no SQL */
+                        continue;
+                if (is_unheard_replica(r->node, &m->members[i]))
                         continue;
                 level = said;
                 *ret_oldest = m->members[i].node_id;
@@ -37,11 +45,14 @@ void roster_update_level(struct roster *r) {
         const uint32_t level = roster_lowest_level(r, &oldest);
         r->node->state_dirty |= level != driver_feature_level(r->node->driver); /* the gateways are to know */
         driver_set_feature_level(r->node->driver, level);
+        if (r->node->peers != NULL) /* else the node is starting */
+                peers_set_level(r->node->peers, level);
 }
 
 void roster_update(struct roster *r) {
         const membership *m = node_members(r->node);
         r->listens_in_doubt = false;
+        roster_update_level(r); /* it decides whom to call */
         if (m != NULL && peers_set_members(r->node->peers, m) < 0)
                 rq_log_error(RQ_ENOMEM, "Cannot connect to all members");
         old_copies_note_members(r->old_copies);

@@ -80,9 +80,11 @@ bool steering_is_complete(const node_context *node) {
         peers_view view;
         if (now == NULL || node_is_removed(node))
                 return false;
+        if (node_is_replica(node)) /* the voters tell it where the others are */
+                return node_leader(node) != 0;
         for (uint32_t i = 0; i < now->count; i++) {
                 const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
-                if (id != node->raft_id && !(peers_view_of(node->peers, id, &view) && view.up))
+                if (id != node->raft_id && !(peers_view_of(node->peers, id, &view) && (view.up || !view.is_called)))
                         return false;
         }
         return true;
@@ -189,7 +191,7 @@ static void take_in(struct steering *s, const peer_hello *from, const membership
         if (change == NULL)
                 return;
         look_around(s->node, now, alive);
-        member_change_join(now, alive, &who, change);
+        member_change_join(now, alive, &who, driver_feature_level(s->node->driver), change);
         if (change->verdict == MEMBER_CHANGE_NONE) {
                 accept_member(s, from, now, reply, payload);
                 return;
@@ -412,6 +414,27 @@ static bool is_voter(const membership *now, const char *node_id) {
         return false;
 }
 
+/* A voter is called by the others. A read replica isn't, so its address may never have been tried. */
+static peers_sight look_at_replica(node_context *node, const membership *now, const char *node_id, char *text,
+                                   size_t text_size) {
+        for (uint32_t i = 0; i < now->count; i++) {
+                const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
+                const char *problem;
+                peers_view view;
+                if (strcmp(now->members[i].node_id, node_id) != 0 || !peers_view_of(node->peers, id, &view) ||
+                    view.is_called)
+                        continue;
+                const peers_sight sight = peers_look_at_member(node->peers, id, &problem);
+                if (sight == PEERS_SIGHT_MISSING)
+                        (void) snprintf(text, text_size, "a voter needs an address that the other voters can reach, "
+                                        "but the leader cannot reach node \"%s\" at %s (%s): open that port, or "
+                                        "restart the node with another -raft-adv-addr",
+                                        node_id, view.raft_addr, problem);
+                return sight;
+        }
+        return PEERS_SIGHT_THERE;
+}
+
 peer_remove_result steering_promote(node_context *node, const char *node_id, char *text, size_t text_size) {
         RQ_CLEANUP(rq_freep) member_change *change = calloc(1, sizeof *change);
         bool alive[MEMBERSHIP_COUNT_MAX];
@@ -429,6 +452,9 @@ peer_remove_result steering_promote(node_context *node, const char *node_id, cha
         }
         if (change->verdict == MEMBER_CHANGE_NONE)
                 return is_voter(now, node_id) ? PEER_REMOVE_DONE : PEER_REMOVE_WAIT;
+        const peers_sight sight = look_at_replica(node, now, node_id, text, text_size);
+        if (sight != PEERS_SIGHT_THERE)
+                return sight == PEERS_SIGHT_MISSING ? PEER_REMOVE_REFUSED : PEER_REMOVE_WAIT;
         if (driver_configure(node->driver, &change->wanted) >= 0)
                 rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Read replica \"%s\" is to become a voter", node_id);
         node_wake(node);
@@ -489,8 +515,10 @@ static bool promote(struct steering *s, const membership *now, const bool *alive
                 const member *m = &now->members[i];
                 const raft_id id = membership_raft_id(&m->disk_uuid);
                 raft_progress_view progress;
+                peers_view view;
                 uint32_t more;
-                if (m->voter || m->stays || !alive[i] || !raft_progress_of(r, id, &progress))
+                if (m->voter || m->stays || !alive[i] || !raft_progress_of(r, id, &progress) ||
+                    !peers_view_of(s->node->peers, id, &view) || !view.is_called)
                         continue;
                 const uint32_t before = catch_up_rounds(&s->catch_up, id);
                 if (!catch_up_look(&s->catch_up, id, progress.match, last, now_us,

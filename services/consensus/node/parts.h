@@ -29,6 +29,7 @@
 #include "membership/join_auth.h"
 #include "membership/late_node.h"
 #include "membership/left_behind.h"
+#include "membership/lookout.h"
 #include "membership/old_copies.h"
 #include "membership/removals.h"
 #include "membership/roster.h"
@@ -76,7 +77,8 @@
         /* After it. The store gets entries before gateways hear of failures, or of a new state. */                    \
         PART(roster,           node, left_behind, old_copies)                                                          \
         PART(former_address,   node, old_copies)                                                                       \
-        PART(enrollment,       node, directory, former_address, join_auth, leader, old_copies, roster)                 \
+        PART(lookout,          node)                                                                                   \
+        PART(enrollment,       node, directory, former_address, join_auth, leader, lookout, old_copies, roster)        \
         PART(feed,             node, digests, storage, stuck)                                                          \
         PART(shipping,         node, storage)                                                                          \
         PART(requests,         node, admission, leader, stages)                                                        \

@@ -23,7 +23,7 @@ struct peer_dial {
         peer_addresses addresses;
         size_t next;               /* address to try */
         peer_connect *attempt;
-        uint64_t back_off_us;
+        uint64_t back_off_us, longest_us;
         rq_rng rng;
         const char *problem;       /* of the first address, or of one that didn't just refuse */
         bool refused;              /* all that answered have refused */
@@ -42,8 +42,8 @@ static void wait_for(peer_dial *dial, uint64_t after_us) {
 }
 
 static void back_off(peer_dial *dial, bool slow) {
-        uint64_t us = slow ? PEER_DIAL_SLOW_US : dial->back_off_us;
-        dial->back_off_us = dial->back_off_us * 2 < PEER_DIAL_LAST_US ? dial->back_off_us * 2 : PEER_DIAL_LAST_US;
+        const uint64_t us = slow && dial->back_off_us < PEER_DIAL_SLOW_US ? PEER_DIAL_SLOW_US : dial->back_off_us;
+        dial->back_off_us = dial->back_off_us * 2 < dial->longest_us ? dial->back_off_us * 2 : dial->longest_us;
         wait_for(dial, us - us / 4 + rq_rng_below(&dial->rng, us / 2));
 }
 
@@ -154,6 +154,10 @@ void peer_dial_later(peer_dial *dial, bool slow) {
                 back_off(dial, slow);
 }
 
+void peer_dial_set_longest(peer_dial *dial, uint64_t back_off_us) {
+        dial->longest_us = back_off_us > PEER_DIAL_LAST_US ? back_off_us : PEER_DIAL_LAST_US;
+}
+
 const char *peer_dial_host(const peer_dial *dial) { return dial->host; }
 void peer_dial_reset(peer_dial *dial) { dial->back_off_us = PEER_DIAL_FIRST_US; }
 
@@ -169,7 +173,7 @@ rq_err peer_dial_new(rq_loop *loop, peer_resolver *resolver, const char *address
         rq_random_bytes(&seed, sizeof seed);
         *dial = (peer_dial) {
                 .loop = loop, .resolver = resolver, .handlers = handlers, .owner = owner,
-                .back_off_us = PEER_DIAL_FIRST_US, .rng = rq_rng_seeded(seed),
+                .back_off_us = PEER_DIAL_FIRST_US, .longest_us = PEER_DIAL_LAST_US, .rng = rq_rng_seeded(seed),
         };
         memcpy(dial->host, host, sizeof host);
         memcpy(dial->port, port, sizeof port);

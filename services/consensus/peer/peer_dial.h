@@ -35,6 +35,8 @@ peer_dial *peer_dial_free(peer_dial *dial);
 void peer_dial_at_once(peer_dial *dial);
 /* Connects after the back-off, or, with slow, after PEER_DIAL_SLOW_US, if the dial rests. */
 void peer_dial_later(peer_dial *dial, bool slow);
+/* Lets the back-off grow beyond PEER_DIAL_LAST_US and PEER_DIAL_SLOW_US, where attempts cost money. */
+void peer_dial_set_longest(peer_dial *dial, uint64_t back_off_us);
 const char *peer_dial_host(const peer_dial *dial); /* without port and brackets; as long as the dial lives */
 
 /* The connection was good: the back-off begins anew. */

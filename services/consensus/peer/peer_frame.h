@@ -2,16 +2,17 @@
  * types and their bodies.
  *
  *   0 u32 magic "rqP1"    4 u16 version    6 u16 type
- *   8 u32 flags, 0       12 u32 body_bytes  16 u32 payload_bytes
+ *   8 u32 flags          12 u32 body_bytes  16 u32 payload_bytes
  *  20 u32 CRC-32C of the body               24 u32 CRC-32C of bytes 0..23
  *  28 body, then payload: opaque here; records carry their own checksums
- * All little-endian.
+ * All little-endian. Flag bit 0: the payload is compressed (peer_compress.h).
  *
  * The wire is hostile (hazard 37): what a frame may cost follows from
  * its header alone, which is checked before any memory is taken for it. */
 #ifndef RQ_CONSENSUS_PEER_FRAME_H
 #define RQ_CONSENSUS_PEER_FRAME_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/bytes.h"
@@ -52,6 +53,8 @@ typedef enum peer_type {
         PEER_PROMOTE         = 102, /* to the leader: this read replica is to become a voter (minor 5) */
         PEER_SUCCEEDED       = 103, /* the receiver's cluster was recovered as another one (minor 7) */
         PEER_DEMOTE          = 104, /* to the leader: this voter is to become a read replica (minor 9) */
+        PEER_VOTERS          = 105, /* to a read replica: whom it is to call (minor 10) */
+        PEER_REPLICAS        = 106, /* to a read replica: which others are connected (minor 10) */
         PEER_PING            = 120, /* from a member; answered on the same connection (minor 3) */
         PEER_PONG            = 121,
         PEER_TURN            = 122, /* what the sender's gateway says to the receiver's (minor 6) */
@@ -73,6 +76,7 @@ typedef struct peer_header {
         uint16_t type;
         uint32_t body_bytes, payload_bytes;
         uint32_t body_crc;
+        bool compressed; /* minor 10 */
 } peer_header;
 
 /* Fills body_bytes and body_crc from body. */

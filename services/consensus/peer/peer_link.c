@@ -6,6 +6,7 @@
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "peer/peer_compress.h"
 #include "peer/peer_socket.h"
 
 enum {
@@ -115,6 +116,8 @@ static rq_err check_header(peer_link *link, const peer_header *header) {
                         "it sent a frame that is too large for a non-member";
                 return RQ_ETOOBIG;
         }
+        if (header->compressed && !link->trusted)
+                return RQ_EPROTO;
         if (!peer_type_limits(header->type, &body_max, &payload_max))
                 return RQ_EAGAIN;
         return header->body_bytes > body_max || header->payload_bytes > payload_max ? RQ_ETOOBIG : RQ_OK;
@@ -129,11 +132,21 @@ static rq_err greet(peer_link *link, rq_bytes body) {
         return link->handlers->on_hello(link->owner, link, &link->hello);
 }
 
+static rq_err handle_compressed(peer_link *link, const peer_header *header, rq_bytes body, rq_bytes packed) {
+        RQ_CLEANUP(rq_buf_done) rq_buf payload = {0};
+        uint32_t body_max, payload_max = 0;
+        (void) peer_type_limits(header->type, &body_max, &payload_max);
+        const rq_err r = peer_expand(packed, payload_max, &payload);
+        return r < 0 ? r : link->handlers->on_frame(link->owner, link, header, body, rq_buf_bytes(&payload));
+}
+
 static rq_err handle_frame(peer_link *link, const peer_header *header, const uint8_t *frame) {
         const rq_bytes body = rq_bytes_of(frame + PEER_HEADER_BYTES, header->body_bytes);
         const rq_bytes payload = rq_bytes_of(body.data + body.size, header->payload_bytes);
         if (rq_crc32c(0, body.data, body.size) != header->body_crc)
                 return RQ_EPROTO;
+        if (header->compressed)
+                return handle_compressed(link, header, body, payload);
         return header->type == PEER_HELLO ? greet(link, body)
                                           : link->handlers->on_frame(link->owner, link, header, body, payload);
 }
@@ -248,12 +261,16 @@ static void flush(void *arg) {
         link->out.size = 0;
         if (link->out.capacity > OUT_IDLE_BYTES_MAX)
                 rq_buf_done(&link->out);
-        if (!link->closing && queued > link->queue_bytes_max / 2 &&
-            peer_link_queued_bytes(link) <= link->queue_bytes_max / 2)
+        if (!link->closing && queued > PEER_DRAINED_BYTES && peer_link_queued_bytes(link) <= PEER_DRAINED_BYTES)
                 link->handlers->on_drained(link->owner, link);
 }
 
 rq_err peer_link_send(peer_link *link, uint16_t type, rq_bytes body, const rq_bytes *pieces, size_t piece_count) {
+        return peer_link_send_frame(link, (peer_header) { .type = type }, body, pieces, piece_count);
+}
+
+rq_err peer_link_send_frame(peer_link *link, peer_header header, rq_bytes body, const rq_bytes *pieces,
+                            size_t piece_count) {
         uint8_t head[PEER_HEADER_BYTES + PEER_HELLO_BYTES_MAX];
         size_t payload_bytes = 0;
         if (link->closing)
@@ -266,7 +283,7 @@ rq_err peer_link_send(peer_link *link, uint16_t type, rq_bytes body, const rq_by
         if (queued > 0 && queued + PEER_HEADER_BYTES + body.size + payload_bytes > link->queue_bytes_max)
                 return RQ_EFULL;
 
-        peer_header header = { .type = type, .payload_bytes = (uint32_t) payload_bytes };
+        header.payload_bytes = (uint32_t) payload_bytes;
         rq_err r = rq_buf_reserve(&link->out, PEER_HEADER_BYTES + body.size + payload_bytes);
         if (r < 0)
                 return r;
@@ -277,6 +294,12 @@ rq_err peer_link_send(peer_link *link, uint16_t type, rq_bytes body, const rq_by
                 (void) rq_buf_append_bytes(&link->out, pieces[i]);
         rq_task_post(&link->flush);
         return RQ_OK;
+}
+
+void peer_link_set_queue(peer_link *link, size_t queue_bytes_max) { link->queue_bytes_max = queue_bytes_max; }
+
+void peer_link_set_patience(peer_link *link, uint64_t quiet_us, uint64_t probe_us) {
+        peer_socket_set_patience(peer_transport_fd(link->transport), quiet_us, probe_us);
 }
 
 static rq_err say_hello(peer_link *link, const peer_hello *self) {
@@ -311,7 +334,7 @@ rq_err peer_link_new(rq_loop *loop, int take_fd, const peer_transport_options *t
         link->owner = owner;
         link->queue_bytes_max = queue_bytes_max;
         peer_socket_address(fd, link->address);
-        rq_err r = peer_transport_new(loop, RQ_TAKE(fd, -1), transport, &transport_handlers, link, queue_bytes_max / 2,
+        rq_err r = peer_transport_new(loop, RQ_TAKE(fd, -1), transport, &transport_handlers, link, PEER_DRAINED_BYTES,
                                       &link->transport);
         if (r >= 0)
                 r = begin(link, self);

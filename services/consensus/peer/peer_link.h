@@ -19,6 +19,7 @@ enum {
         /* The limit of a frame until the other side is trusted. All that a newcomer sends is
          * smaller. */
         PEER_GUEST_BYTES_MAX  = 8192,
+        PEER_DRAINED_BYTES    = 512 * 1024,
 };
 
 typedef struct peer_link_handlers {
@@ -26,7 +27,7 @@ typedef struct peer_link_handlers {
         rq_err (*on_hello)(void *owner, peer_link *link, const peer_hello *hello);
         /* body and payload are borrowed until return. An error closes the link. */
         rq_err (*on_frame)(void *owner, peer_link *link, const peer_header *header, rq_bytes body, rq_bytes payload);
-        void (*on_drained)(void *owner, peer_link *link); /* after output, when at most half a window is queued */
+        void (*on_drained)(void *owner, peer_link *link); /* output has left PEER_DRAINED_BYTES or fewer queued */
         /* The link ends. Called once, at the end of a turn; the link is freed after return. reason:
          * RQ_OK (the other side has closed), RQ_EPIPE (the connection broke), RQ_ETLS, RQ_ETIMEOUT
          * (no HELLO came), or the error of a call or a handler. */
@@ -58,6 +59,13 @@ peer_link *peer_link_free(peer_link *link);
 
 /* Sends a copy. Errors: RQ_EFULL, RQ_EPIPE (closing), RQ_ETOOBIG, RQ_ENOMEM (the link closes). */
 rq_err peer_link_send(peer_link *link, uint16_t type, rq_bytes body, const rq_bytes *pieces, size_t piece_count);
+
+/* The same with the type and the flags of this header. */
+rq_err peer_link_send_frame(peer_link *link, peer_header header, rq_bytes body, const rq_bytes *pieces,
+                            size_t piece_count);
+
+void peer_link_set_queue(peer_link *link, size_t queue_bytes_max);
+void peer_link_set_patience(peer_link *link, uint64_t quiet_us, uint64_t probe_us); /* see peer_socket.h */
 
 size_t peer_link_queued_bytes(const peer_link *link);
 const peer_hello *peer_link_hello(const peer_link *link); /* what the other side has said; NULL: nothing yet */

@@ -13,7 +13,7 @@ enum {
         FLAG_0 = 1,
         FLAG_1 = 2,
         HELLO_VIRGIN = 1,
-        HELLO_VISITOR = 2, HELLO_WITNESS = 4,
+        HELLO_VISITOR = 2, HELLO_WITNESS = 4, HELLO_DIALS_ONLY = 8,
         HELLO_LOG_BYTES = 16,
         HELLO_PREFERENCES_BYTES = 8,
         HELLO_CONFIGURATION_BYTES = 8,
@@ -57,6 +57,8 @@ bool peer_type_limits(uint16_t type, uint32_t *ret_body_bytes_max, uint32_t *ret
         case PEER_REMOVE: body = PEER_REMOVE_BYTES; payload = MEMBERSHIP_NODE_MAX; break;
         case PEER_REMOVE_REPLY: body = PEER_REMOVE_REPLY_BYTES; payload = PEER_TEXT_MAX; break;
         case PEER_REMOVED: body = PEER_REMOVED_BYTES; break;
+        case PEER_VOTERS: body = PEER_VOTERS_BYTES; payload = MEMBERSHIP_BYTES_MAX; break;
+        case PEER_REPLICAS: body = PEER_TURN_BYTES; payload = MEMBERSHIP_COUNT_MAX * PEER_REPLICA_BYTES_MAX; break;
         case PEER_PING: body = PEER_PING_BYTES; break;
         case PEER_PONG: body = PEER_PING_BYTES; payload = MEMBERSHIP_COUNT_MAX * PEER_LAG_BYTES; break;
         case PEER_TURN: body = PEER_TURN_BYTES; payload = PEER_TURN_WORD_MAX; break;
@@ -126,7 +128,7 @@ rq_err peer_hello_encode(const peer_hello *hello, rq_buf *out) {
         memcpy(to + 16, hello->disk_uuid.bytes, RQ_UUID_BYTES);
         to[32] = (uint8_t) hello->class;
         to[33] = (uint8_t) ((hello->virgin ? HELLO_VIRGIN : 0) | (hello->visitor ? HELLO_VISITOR : 0) |
-                            (hello->witness ? HELLO_WITNESS : 0));
+                            (hello->witness ? HELLO_WITNESS : 0) | (hello->dials_only ? HELLO_DIALS_ONLY : 0));
         /* An older build would found a cluster with a witness as with a full node. It isn't shown the number. */
         rq_put_u16(to + 34, hello->witness ? 0 : hello->expect);
         rq_put_u16(to + 36, hello->protocol_minor);
@@ -178,6 +180,7 @@ rq_err peer_hello_decode(rq_bytes body, peer_hello *ret_hello) {
                 .virgin = (in[33] & HELLO_VIRGIN) != 0,
                 .visitor = (in[33] & HELLO_VISITOR) != 0,
                 .witness = (in[33] & HELLO_WITNESS) != 0,
+                .dials_only = (in[33] & HELLO_DIALS_ONLY) != 0,
                 .expect = rq_get_u16(in + ((in[33] & HELLO_WITNESS) != 0 ? 38 : 34)),
                 .protocol_minor = rq_get_u16(in + 36),
                 .feature_level = rq_get_u32(in + 40),
@@ -575,6 +578,39 @@ rq_err peer_lags_decode(rq_bytes payload, peer_lags *ret_lags) {
                 ret_lags->members[i].id = rq_get_u64(payload.data + i * PEER_LAG_BYTES);
                 ret_lags->members[i].entries = rq_get_u64(payload.data + i * PEER_LAG_BYTES + 8);
         }
+        return RQ_OK;
+}
+
+void peer_voters_encode(const peer_voters *voters, uint8_t out[static PEER_VOTERS_BYTES]) {
+        put_head(out, voters->from, voters->to, voters->configuration);
+}
+
+rq_err peer_voters_decode(rq_bytes body, peer_voters *ret_voters) {
+        if (body.size != PEER_VOTERS_BYTES)
+                return RQ_EPROTO;
+        *ret_voters = (peer_voters) { rq_get_u64(body.data), rq_get_u64(body.data + 8), rq_get_u64(body.data + 16) };
+        return RQ_OK;
+}
+
+rq_err peer_replica_encode(const peer_replica *replica, rq_buf *out) {
+        uint8_t one[PEER_REPLICA_BYTES_MAX];
+        const size_t size = strlen(replica->api_addr);
+        rq_put_u64(one, replica->id);
+        one[8] = replica->up;
+        one[9] = (uint8_t) size;
+        memcpy(one + PEER_REPLICA_FIXED_BYTES, replica->api_addr, size);
+        return rq_buf_append(out, one, PEER_REPLICA_FIXED_BYTES + size);
+}
+
+rq_err peer_replica_decode(rq_bytes payload, size_t *at, peer_replica *ret_replica) {
+        const uint8_t *in = payload.data + *at;
+        const size_t left = payload.size - *at;
+        if (left < PEER_REPLICA_FIXED_BYTES || in[8] > 1 || in[9] > left - PEER_REPLICA_FIXED_BYTES ||
+            !is_text(in + PEER_REPLICA_FIXED_BYTES, in[9]))
+                return RQ_EPROTO;
+        *ret_replica = (peer_replica) { .id = rq_get_u64(in), .up = in[8] };
+        memcpy(ret_replica->api_addr, in + PEER_REPLICA_FIXED_BYTES, in[9]);
+        *at += PEER_REPLICA_FIXED_BYTES + (size_t) in[9];
         return RQ_OK;
 }
 

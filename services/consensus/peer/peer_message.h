@@ -26,6 +26,9 @@ enum {
         PEER_REMOVE_REPLY_BYTES = 32,
         PEER_REMOVED_BYTES    = 8,
         PEER_PING_BYTES       = 24,
+        PEER_VOTERS_BYTES     = 24,
+        PEER_REPLICA_FIXED_BYTES = 10,
+        PEER_REPLICA_BYTES_MAX = PEER_REPLICA_FIXED_BYTES + PEER_API_ADDRESS_MAX,
         PEER_LAG_BYTES        = 16,
         PEER_TURN_BYTES       = 16,
         PEER_TURN_WORD_MAX    = 8 * 1024, /* 64 below OPERATOR_LEVEL */
@@ -63,6 +66,7 @@ typedef struct peer_hello {
         bool virgin;               /* its node is in a founded cluster, and has promised nothing yet (founding.h) */
         bool visitor;              /* this connection is for looking and joining, not for a member's messages */
         bool witness;              /* -witness */
+        bool dials_only;           /* its node is a read replica, and needs no call (peers_calls.c) */
         uint16_t expect;           /* -bootstrap-expect, as long as its node is in no cluster */
         uint16_t protocol_minor;
         uint32_t feature_level;
@@ -171,6 +175,16 @@ rq_err peer_old_copy_decode(rq_bytes body, peer_old_copy *ret_old);
 /* REMOVED. configuration: index of the entry by which the receiver isn't a member. */
 void peer_removed_encode(raft_index configuration, uint8_t out[static PEER_REMOVED_BYTES]);
 rq_err peer_removed_decode(rq_bytes body, raft_index *ret_configuration);
+
+/* VOTERS; payload: the members that are no read replicas (core/membership.h), as of that configuration. */
+typedef struct peer_voters { raft_id from, to; raft_index configuration; } peer_voters;
+void peer_voters_encode(const peer_voters *voters, uint8_t out[static PEER_VOTERS_BYTES]);
+rq_err peer_voters_decode(rq_bytes body, peer_voters *ret_voters);
+
+/* REPLICAS has the body of TURN. Its payload is a sequence of these. */
+typedef struct peer_replica { raft_id id; bool up; char api_addr[PEER_API_ADDRESS_MAX + 1]; } peer_replica;
+rq_err peer_replica_encode(const peer_replica *replica, rq_buf *out);
+rq_err peer_replica_decode(rq_bytes payload, size_t *at, peer_replica *ret_replica); /* advances *at */
 
 /* PING, and PONG with the same bytes. number: chosen by the asking node. */
 typedef struct peer_ping { raft_id from, to; uint64_t number; } peer_ping;

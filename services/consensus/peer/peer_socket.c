@@ -24,18 +24,41 @@ enum {
         UNACKNOWLEDGED_MS  = 3000,  /* then the connection is given up: after a partition a new one is faster than
                                      * the old one's back-off */
         RESEND_AFTER_US    = 50000, /* behind the round trip; above the 40 ms that a receiver delays its ACK */
+        RESEND_PATIENTLY_US = 200000, /* the kernel's default */
         KEEPALIVE_IDLE_S   = 3,
         KEEPALIVE_COUNT    = 5,
-        BACKLOG            = 128,
+        BACKLOG            = 512,
         ACCEPT_AGAIN_US    = 100000,
 };
 
 /* --- a connected socket ----------------------------------------------------- */
 
+static void set_keep_alive(int fd, int idle_s, int interval_s) {
+        const int on = 1, count = KEEPALIVE_COUNT;
+        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof idle_s);
+        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof interval_s);
+        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
+        (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+}
+
+static int whole_seconds(uint64_t us) { return us < 3600 * UINT64_C(1000000) ? (int) ((us + 999999) / 1000000) : 3600; }
+
+/* The kernel's short, linear retransmission timeouts protect elections. On a thin link they would only repeat what
+ * waits in a queue. */
+void peer_socket_set_patience(int fd, uint64_t quiet_us, uint64_t probe_us) {
+        const int off = 0, resend_us = RESEND_PATIENTLY_US;
+        const int idle_s = whole_seconds(quiet_us), interval_s = whole_seconds(probe_us);
+        const unsigned timeout_ms = 1000 * (unsigned) (idle_s + KEEPALIVE_COUNT * interval_s);
+        (void) setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &off, sizeof off);
+        (void) setsockopt(fd, IPPROTO_TCP, TCP_RTO_MIN_US, &resend_us, sizeof resend_us);
+        (void) setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
+        set_keep_alive(fd, idle_s, interval_s);
+}
+
 /* Lets both sides notice a dead machine. With TCP_USER_TIMEOUT, which dialled connections have,
  * one lost probe would end an idle connection. So only accepted ones have keep-alive. */
 static void set_options(int fd, bool accepted) {
-        const int on = 1, idle = KEEPALIVE_IDLE_S, interval = 1, count = KEEPALIVE_COUNT, resend_us = RESEND_AFTER_US;
+        const int on = 1, resend_us = RESEND_AFTER_US;
         const unsigned timeout_ms = UNACKNOWLEDGED_MS;
         /* Each option only improves something: the connection works without it. */
         (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -44,14 +67,10 @@ static void set_options(int fd, bool accepted) {
         (void) setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on);
         /* With the kernel's own 200 ms, three losses in a row outlast an election timeout. */
         (void) setsockopt(fd, IPPROTO_TCP, TCP_RTO_MIN_US, &resend_us, sizeof resend_us);
-        if (!accepted) {
+        if (accepted)
+                set_keep_alive(fd, KEEPALIVE_IDLE_S, 1);
+        else
                 (void) setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
-                return;
-        }
-        (void) setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof idle);
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval);
-        (void) setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof count);
 }
 
 void peer_socket_close(int fd) { (void) close(fd); }

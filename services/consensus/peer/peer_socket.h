@@ -35,6 +35,9 @@ uint16_t peer_listener_port(const peer_listener *listener); /* 0: unknown */
 
 void peer_socket_close(int fd); /* for a socket that no transport has taken */
 void peer_socket_address(int fd, char ret_text[static PEER_SOCKET_ADDRESS_BYTES]); /* of the other side */
+/* For a connection on which both sides send. After quiet_us without a packet, the kernel probes it every probe_us. It
+ * gives up after several probes, or when data stays unacknowledged for as long as all that takes. */
+void peer_socket_set_patience(int fd, uint64_t quiet_us, uint64_t probe_us);
 uint32_t peer_socket_rtt_us(int fd); /* the kernel's smoothed round trip; 0: unknown */
 
 #endif

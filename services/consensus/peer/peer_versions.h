@@ -42,6 +42,8 @@ enum {
         PEER_MINOR_WITNESS_CLOCK    = 9, /* an older node would trust it like a full node's */
         PEER_MINOR_PREFERENCES      = 10, /* HELLO has a priority and a contact interval */
         PEER_MINOR_PACE             = 10, /* the long form of HEARTBEAT */
+        PEER_MINOR_TWO_WAY          = 10, /* a voter sends on the connections that a read replica has made */
+        PEER_MINOR_COMPRESSION      = 10,
 };
 
 #endif

@@ -2,21 +2,13 @@
 
 #include <stdlib.h>
 
-#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "log/log_fields.h"
 
-/* Ends connections for snapshots that a handler of the connection itself could not end. */
-static void end_unwanted(peers *p) {
-        for (size_t i = 0; i < p->member_count; i++)
-                if (p->members[i]->out[PEER_SNAPSHOT].ends)
-                        peers_out_end(&p->members[i]->out[PEER_SNAPSHOT]);
-}
-
 static void on_turn(void *arg) {
         peers *p = arg;
-        end_unwanted(p);
+        peers_review(p);
         const peers_callbacks *callbacks = &p->o.callbacks;
         if (RQ_TAKE(p->hellos_changed, false) && callbacks->on_hello != NULL)
                 callbacks->on_hello(callbacks->arg);
@@ -57,7 +49,15 @@ remote *peers_member_of_disk(const peers *p, const rq_uuid *disk_uuid) {
         return NULL;
 }
 
-void peers_note_hello(remote *r, const peer_hello *hello) {
+void peers_note_role(peers *p, remote *r, const peer_hello *hello) {
+        if (!r->heard || r->dials_only != hello->dials_only)
+                peers_review_later(p);
+        r->heard = true;
+        r->dials_only = hello->dials_only;
+}
+
+void peers_note_hello(peers *p, remote *r, const peer_hello *hello) {
+        peers_note_role(p, r, hello);
         memcpy(r->api_addr, hello->api_addr, sizeof r->api_addr);
         memcpy(r->said, hello->raft_addr, sizeof r->said);
         r->protocol_minor = hello->protocol_minor;
@@ -69,11 +69,14 @@ void peers_note_hello(remote *r, const peer_hello *hello) {
 }
 
 void peers_update_up(peers *p, remote *r) {
-        const bool up = r->out[PEER_CONTROL].up && r->in[PEER_CONTROL] != NULL;
+        const bool up = peers_link_to(r, PEER_CONTROL) != NULL &&
+                        (r->in[PEER_CONTROL] != NULL || r->out[PEER_CONTROL].two_way);
         char peer[MEMBERSHIP_ADDRESS_MAX + 32];
         if (up == r->up)
                 return;
         r->up = up;
+        r->changed = ++p->changes;
+        r->told_changes = 0;
         p->hellos_changed = true;
         r->since_us = rq_clock_mono_us();
         const char *fields[] = { up ? RQ_MSG_MEMBER_BACK : RQ_MSG_MEMBER_LOST,
@@ -84,6 +87,31 @@ void peers_update_up(peers *p, remote *r) {
                 /* This is no warning, since the node may restart. If it stays away, that is an alarm (member_away). */
                 rq_log_write(LOG_NOTICE, fields, "Lost node \"%s\" at %s%s%s", r->node_id, r->address,
                              r->problem[0] != '\0' ? ": " : "", r->problem);
+}
+
+void peers_sending_begins(peers *p, remote *r, peer_class class) {
+        if (class == PEER_CONTROL) {
+                p->stats.remade_count += r->met;
+                r->met = true;
+        }
+        r->problem = "";
+        peers_update_up(p, r);
+        if (class == PEER_BULK) {
+                r->wants_room = false;
+                p->o.callbacks.on_room(p->o.callbacks.arg, r->id);
+        }
+        peers_touch(p, true);
+}
+
+void peers_sending_ends(peers *p, remote *r) {
+        peers_update_up(p, r);
+        p->o.callbacks.on_down(p->o.callbacks.arg, r->id, false);
+}
+
+void peers_count_frame(peers *p, rq_bytes body, rq_bytes payload) {
+        p->stats.frames_in++;
+        p->stats.bytes_in += PEER_HEADER_BYTES + body.size + payload.size;
+        peers_touch(p, false);
 }
 
 void peers_count_link(peers *p, const peer_link *link) { p->stats.skipped_count += peer_link_skipped_count(link); }
@@ -103,6 +131,11 @@ rq_err peers_new(const peers_options *options, peers **ret_peers) {
                 (rq_log_limit) { .interval_ms = 10000, .burst = 1 };
         p->listen_addr = strdup(options->listen_addr);
         rq_err r = p->listen_addr == NULL ? RQ_ENOMEM : rq_task_init(&p->turn, p->o.loop, on_turn, p);
+        p->o.self.dials_only &= peer_build_level() >= REPLICAS_LEVEL;
+        if (r >= 0)
+                r = rq_timer_init(&p->looks_timer, p->o.loop, peers_end_looks, p);
+        if (r >= 0)
+                r = rq_timer_init(&p->replicas_timer, p->o.loop, peers_bulk_resume, p);
         if (r >= 0)
                 r = peer_resolver_new(p->o.loop, &p->resolver);
         if (r < 0) {
@@ -116,6 +149,7 @@ rq_err peers_new(const peers_options *options, peers **ret_peers) {
 static remote *remote_free(peers *p, remote *r) {
         for (size_t i = 0; i < PEER_CLASSES; i++)
                 peers_out_end(&r->out[i]);
+        peers_out_end(&r->look);
         peers_in_forget(p, r);
         free(r);
         return NULL;
@@ -135,6 +169,13 @@ peers *peers_free(peers *p) {
                 p->former = remote_free(p, p->former);
         p->resolver = peer_resolver_free(p->resolver);
         rq_task_done(&p->turn);
+        if (p->looks_timer.event != NULL)
+                rq_timer_done(&p->looks_timer);
+        if (p->replicas_timer.event != NULL)
+                rq_timer_done(&p->replicas_timer);
+        peer_compressor_done(&p->compressor);
+        rq_buf_done(&p->voters);
+        rq_buf_done(&p->replicas);
         rq_buf_done(&p->record);
         free(p->listen_addr);
         free(p);
@@ -168,25 +209,15 @@ rq_err peers_set_cluster(peers *p, const rq_uuid *cluster_id, rq_bytes record) {
         if (rq_uuid_equal(&p->o.self.cluster_id, cluster_id))
                 return RQ_OK;
         p->o.self.cluster_id = *cluster_id;
+        p->named_index = 0;
+        for (size_t i = 0; i < p->member_count; i++)
+                p->members[i]->named = false;
+        peer_compressor_done(&p->compressor);
         close_everything(p);
         return RQ_OK;
 }
 
 /* --- who they are ----------------------------------------------------------- */
-
-/* Begins to connect with a member, or a seed. */
-static rq_err begin(peers *p, remote *r) {
-        rq_err err = peers_out_begin(p, r, PEER_CONTROL, &r->out[PEER_CONTROL]);
-        if (err >= 0 && r->id != 0)
-                err = peers_out_begin(p, r, PEER_BULK, &r->out[PEER_BULK]);
-        if (err != RQ_EINVAL)
-                return err;
-        /* This address was configured before addresses were checked as they are now. The member may
-         * still connect to this node. */
-        (void) rq_log_error(err, "The address \"%s\" is not host:port", r->address);
-        r->problem = "its address is not host:port";
-        return RQ_OK;
-}
 
 static remote *remote_new(peers *p, const char *address, const member *of) {
         remote *r = calloc(1, sizeof *r);
@@ -197,32 +228,14 @@ static remote *remote_new(peers *p, const char *address, const member *of) {
         if (of != NULL) {
                 r->id = membership_raft_id(&of->disk_uuid);
                 r->disk_uuid = of->disk_uuid;
+                r->listed_as_replica = of->stays;
                 memcpy(r->node_id, of->node_id, sizeof r->node_id);
         }
         memcpy(r->address, address, strlen(address) + 1);
         memcpy(r->listed, address, strlen(address) + 1);
         r->placed = peer_place_parse(address, &r->place);
-        if (p->calls == PEERS_CALLS_NOBODY || (of != NULL && p->calls == PEERS_CALLS_SEEDS)) {
-                r->problem = "this node isn't where its log has it, and doesn't call the members there";
-                return r;
-        }
-        return begin(p, r) < 0 ? remote_free(p, r) : r;
-}
-
-static void begin_late(peers *p, remote *r) {
-        if (peers_out_is_wanted(r))
-                return;
-        r->problem = "";
-        if (begin(p, r) < 0)
-                r->problem = "this node is out of memory";
-}
-
-void peers_set_calls(peers *p, peers_calls calls) {
-        p->calls = calls;
-        for (size_t i = 0; i < p->seed_count && calls != PEERS_CALLS_NOBODY; i++)
-                begin_late(p, p->seeds[i]);
-        for (size_t i = 0; i < p->member_count && calls == PEERS_CALLS_ALL; i++)
-                begin_late(p, p->members[i]);
+        peers_call_if_wanted(p, r);
+        return r;
 }
 
 rq_err peers_look_at(peers *p, const char *address) {
@@ -307,42 +320,43 @@ rq_err peers_add_seed(peers *p, const char *address) {
 }
 
 /* Finds a member whose node and address are as before. Its address may also have changed by its
- * node's own word, whether the membership has followed that already or not. */
+ * node's own word or by VOTERS, whether the membership has followed that already or not. */
 static remote *find_unchanged(const peers *p, const member *m) {
         remote *r = peers_member(p, membership_raft_id(&m->disk_uuid));
         const bool stays = r != NULL && strcmp(r->node_id, m->node_id) == 0 &&
-                           (strcmp(r->listed, m->raft_addr) == 0 || strcmp(r->address, m->raft_addr) == 0);
+                           (r->named || strcmp(r->listed, m->raft_addr) == 0 || strcmp(r->address, m->raft_addr) == 0);
         return stays ? r : NULL;
 }
 
-void peers_learn_address(peers *p, remote *r, const peer_hello *hello) {
+void peers_move(peers *p, remote *r, const char *address) {
         char peer[MEMBERSHIP_ADDRESS_MAX + 32];
-        memcpy(r->said, hello->raft_addr, sizeof r->said);
-        r->protocol_minor = hello->protocol_minor;
-        const bool stays = strcmp(r->said, r->address) == 0;
-        if (p->calls == PEERS_CALLS_NOBODY || r->said[0] == '\0' || (stays && peers_out_is_wanted(r)) ||
-            r->out[PEER_CONTROL].up || r->out[PEER_BULK].up)
+        const char *fields[] = { rq_log_field_text(peer, sizeof peer, RQ_FIELD_PEER, address), NULL };
+        if (strcmp(address, r->address) == 0 || r->out[PEER_CONTROL].up || r->out[PEER_BULK].up)
                 return;
-        const char *fields[] = { rq_log_field_text(peer, sizeof peer, RQ_FIELD_PEER, r->said), NULL };
-        if (!stays)
-                rq_log_write(LOG_NOTICE, fields, "Node \"%s\" has moved from %s to %s", r->node_id, r->address,
-                             r->said);
+        rq_log_write(LOG_NOTICE, fields, "Node \"%s\" has moved from %s to %s", r->node_id, r->address, address);
         for (size_t i = 0; i < PEER_CLASSES; i++)
                 peers_out_end(&r->out[i]);
-        memcpy(r->address, r->said, sizeof r->address);
+        memcpy(r->address, address, strlen(address) + 1);
         r->placed = peer_place_parse(r->address, &r->place);
-        for (size_t i = 0; i < PEER_SNAPSHOT; i++)
-                if (peers_out_begin(p, r, (peer_class) i, &r->out[i]) < 0)
-                        r->problem = "its address is not host:port";
+        r->unusable_address = false;
+        peers_review_later(p);
 }
 
-remote *peers_admit(peers *p, const peer_hello *hello) {
-        member m = { .disk_uuid = hello->disk_uuid };
-        if (p->member_count == sizeof p->members / sizeof p->members[0] || hello->raft_addr[0] == '\0')
-                return NULL;
-        memcpy(m.node_id, hello->node_id, sizeof m.node_id);
-        memcpy(m.raft_addr, hello->raft_addr, sizeof m.raft_addr);
-        remote *r = remote_new(p, m.raft_addr, &m);
+void peers_learn_address(peers *p, remote *r, const peer_hello *hello) {
+        memcpy(r->said, hello->raft_addr, sizeof r->said);
+        r->protocol_minor = hello->protocol_minor;
+        if (p->calls == PEERS_CALLS_NOBODY || r->said[0] == '\0')
+                return;
+        r->located = true;
+        peers_move(p, r, r->said);
+        peers_call_if_wanted(p, r);
+}
+
+remote *peers_admit(peers *p, const member *m) {
+        size_t admitted = 0;
+        for (size_t i = 0; i < p->member_count; i++)
+                admitted += p->members[i]->admitted;
+        remote *r = admitted < PEERS_ADMITTED_MAX && m->raft_addr[0] != '\0' ? remote_new(p, m->raft_addr, m) : NULL;
         if (r == NULL)
                 return NULL;
         r->admitted = true;
@@ -350,6 +364,23 @@ remote *peers_admit(peers *p, const peer_hello *hello) {
         rq_log_info("Node \"%s\" at %s may be a member although this node doesn't list it: listening to it", r->node_id,
                     r->address);
         return r;
+}
+
+remote *peers_admit_hello(peers *p, const peer_hello *hello) {
+        member m = { .disk_uuid = hello->disk_uuid, .stays = hello->dials_only };
+        memcpy(m.node_id, hello->node_id, sizeof m.node_id);
+        memcpy(m.raft_addr, hello->raft_addr, sizeof m.raft_addr);
+        return peers_admit(p, &m);
+}
+
+void peers_drop_unnamed(peers *p) {
+        size_t kept = 0;
+        for (size_t i = 0; i < p->member_count; i++)
+                if (p->members[i]->admitted && p->members[i]->unnamed)
+                        (void) remote_free(p, p->members[i]);
+                else
+                        p->members[kept++] = p->members[i];
+        p->member_count = kept;
 }
 
 static bool contains(remote *const *list, size_t count, const remote *r) {
@@ -360,7 +391,7 @@ static bool contains(remote *const *list, size_t count, const remote *r) {
 }
 
 rq_err peers_set_members(peers *p, const membership *members) {
-        remote *list[MEMBERSHIP_COUNT_MAX];
+        remote *list[MEMBERSHIP_COUNT_MAX + PEERS_ADMITTED_MAX];
         size_t count = 0;
         for (uint32_t i = 0; i < members->count; i++) {
                 const member *m = &members->members[i];
@@ -371,7 +402,9 @@ rq_err peers_set_members(peers *p, const membership *members) {
                         r = remote_new(p, m->raft_addr, m);
                 if (r != NULL) {
                         r->admitted = false;
-                        r->replica = m->stays;
+                        if (r->listed_as_replica != m->stays)
+                                r->changed = ++p->changes;
+                        r->listed_as_replica = m->stays;
                         memcpy(r->listed, m->raft_addr, sizeof r->listed);
                 } else {
                         for (size_t k = 0; k < count; k++)
@@ -381,11 +414,25 @@ rq_err peers_set_members(peers *p, const membership *members) {
                 }
                 list[count++] = r;
         }
-        for (size_t i = 0; i < p->member_count; i++)
-                if (!contains(list, count, p->members[i]))
-                        (void) remote_free(p, p->members[i]);
+        const size_t listed_count = count;
+        for (size_t i = 0; i < p->member_count; i++) {
+                remote *r = p->members[i];
+                if (contains(list, listed_count, r))
+                        continue;
+                r->admitted = r->named && membership_find(members, r->id) == NULL &&
+                              count - listed_count < PEERS_ADMITTED_MAX;
+                if (r->admitted)
+                        list[count++] = r;
+                else
+                        (void) remote_free(p, r);
+        }
         memcpy(p->members, list, count * sizeof list[0]);
         p->member_count = count;
+        const member *self = membership_find(members, p->id);
+        if (self != NULL)
+                peers_set_role(p, self->stays);
+        peers_note_voters(p, members);
+        peers_review_later(p);
         return RQ_OK;
 }
 
@@ -408,125 +455,7 @@ const peer_hello *peers_next_hello(const peers *p, size_t *cursor) {
         return NULL;
 }
 
-/* --- sending ---------------------------------------------------------------- */
-
-static rq_err send_frame(peers *p, raft_id to, peer_class class, uint16_t type, rq_bytes body, const rq_bytes *pieces,
-                         size_t piece_count) {
-        remote *r = peers_member(p, to);
-        rq_err err = RQ_EPIPE;
-        if (r != NULL && r->out[class].up)
-                err = peer_link_send(r->out[class].link, type, body, pieces, piece_count);
-        if (err < 0) {
-                p->stats.dropped_count++;
-                return err;
-        }
-        p->stats.frames_out++;
-        p->stats.bytes_out += PEER_HEADER_BYTES + body.size;
-        for (size_t i = 0; i < piece_count; i++)
-                p->stats.bytes_out += pieces[i].size;
-        return RQ_OK;
-}
-
-rq_err peers_send(peers *p, const raft_message *message) {
-        uint8_t body[PEER_RAFT_BYTES_MAX];
-        size_t size = peer_raft_encode(message, body);
-        const remote *r = message->type == RAFT_MSG_HEARTBEAT ? peers_member(p, message->to) : NULL;
-        if (r != NULL && r->protocol_minor < PEER_MINOR_PACE)
-                size = PEER_SHORT_HEARTBEAT_BYTES;
-        return send_frame(p, message->to, PEER_CONTROL, peer_raft_type(message->type), rq_bytes_of(body, size), NULL,
-                          0);
-}
-
-rq_err peers_send_append(peers *p, const raft_message *message, const rq_bytes *pieces, size_t piece_count) {
-        uint8_t body[PEER_RAFT_BYTES_MAX];
-        rq_assert(message->type == RAFT_MSG_APPEND);
-        const size_t size = peer_raft_encode(message, body);
-        return send_frame(p, message->to, PEER_BULK, peer_raft_type(message->type), rq_bytes_of(body, size), pieces,
-                          piece_count);
-}
-
-rq_err peers_send_forward(peers *p, const driver_forward *forward) {
-        uint8_t body[PEER_FORWARD_BYTES];
-        peer_forward_encode(p->id, forward, body);
-        return send_frame(p, forward->to, PEER_BULK, PEER_FORWARD, rq_bytes_of(body, sizeof body), &forward->body, 1);
-}
-
-rq_err peers_send_forward_refused(peers *p, raft_id to, raft_term term, uint64_t seed, rq_err err) {
-        uint8_t body[PEER_REFUSED_BYTES];
-        peer_refusal_encode(&(peer_refusal) { .from = p->id, .to = to, .term = term, .seed = seed, .err = err }, body);
-        return send_frame(p, to, PEER_CONTROL, PEER_FORWARD_REFUSED, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-/* Whether the member's build is older than this minor. This node's connection to it tells, so the member needn't
- * have made one yet. */
-static bool is_older(peers *p, raft_id id, uint16_t minor) {
-        const remote *r = peers_member(p, id);
-        return r != NULL && r->out[PEER_CONTROL].up && r->protocol_minor < minor;
-}
-
-rq_err peers_send_change(peers *p, peer_type type, raft_id to, uint64_t number, const char *node_id) {
-        uint8_t body[PEER_REMOVE_BYTES];
-        const rq_bytes text = rq_bytes_text(node_id);
-        peer_remove_encode(&(peer_remove) { .from = p->id, .to = to, .number = number }, body);
-        return send_frame(p, to, PEER_CONTROL, (uint16_t)type, rq_bytes_of(body, sizeof body), &text, 1);
-}
-
-rq_err peers_send_remove_reply(peers *p, const peer_remove *remove, peer_remove_result result, const char *text) {
-        uint8_t body[PEER_REMOVE_REPLY_BYTES];
-        const rq_bytes words = rq_bytes_of(text, strnlen(text, PEER_TEXT_MAX));
-        const peer_remove_reply reply = { .is = { .from = p->id, .to = remove->from, .number = remove->number },
-                                          .result = result };
-        peer_remove_reply_encode(&reply, body);
-        return send_frame(p, remove->from, PEER_CONTROL, PEER_REMOVE_REPLY, rq_bytes_of(body, sizeof body), &words, 1);
-}
-
-rq_err peers_send_ping(peers *p, raft_id to, uint64_t number) {
-        uint8_t body[PEER_PING_BYTES];
-        if (is_older(p, to, PEER_MINOR_PING))
-                return RQ_EVERSION;
-        peer_ping_encode(&(peer_ping) { .from = p->id, .to = to, .number = number }, body);
-        return send_frame(p, to, PEER_CONTROL, PEER_PING, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-rq_err peers_send_turn(peers *p, raft_id to, rq_bytes word) {
-        uint8_t body[PEER_TURN_BYTES];
-        if (is_older(p, to, PEER_MINOR_TURN))
-                return RQ_EVERSION;
-        peer_turn_encode(p->id, to, body);
-        return send_frame(p, to, PEER_CONTROL, PEER_TURN, rq_bytes_of(body, sizeof body), &word, 1);
-}
-
-rq_err peers_send_alarms(peers *p, raft_id to, bool asks, rq_bytes list) {
-        uint8_t body[PEER_ALARMS_BYTES];
-        if (is_older(p, to, PEER_MINOR_ALARMS))
-                return RQ_EVERSION;
-        peer_alarms_encode(p->id, to, asks, body);
-        return send_frame(p, to, PEER_CONTROL, PEER_ALARMS, rq_bytes_of(body, sizeof body), &list, 1);
-}
-
-rq_err peers_send_backups(peers *p, const peer_backups *backups) {
-        uint8_t body[PEER_BACKUPS_BYTES];
-        peer_backups_encode(backups, body);
-        return send_frame(p, backups->to, PEER_CONTROL, PEER_BACKUPS, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-rq_err peers_send_safety(peers *p, const peer_safety *safety) {
-        uint8_t body[PEER_SAFETY_BYTES];
-        peer_safety_encode(safety, body);
-        return send_frame(p, safety->to, PEER_CONTROL, PEER_SAFETY, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-rq_err peers_send_preference(peers *p, const peer_preference *message) {
-        uint8_t body[PEER_PREFERENCE_BYTES];
-        peer_preference_encode(message, body);
-        return send_frame(p, message->to, PEER_CONTROL, PEER_PREFERENCE, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-rq_err peers_send_horizon(peers *p, const peer_horizon *message) {
-        uint8_t body[PEER_HORIZON_BYTES];
-        const size_t size = peer_horizon_encode(message, body);
-        return send_frame(p, message->to, PEER_CONTROL, PEER_HORIZON, rq_bytes_of(body, size), NULL, 0);
-}
+/* --- joining and recoveries ------------------------------------------------- */
 
 static void send_join(peers *p, bool founders, uint16_t minor, bool stays, rq_bytes credentials) {
         uint8_t body[PEER_JOIN_BYTES];
@@ -596,119 +525,21 @@ bool peers_is_vouched(const peers *p, const peer_hello *hello) {
         return in != NULL && in->vouched;
 }
 
-/* --- snapshots -------------------------------------------------------------- */
-
-rq_err peers_snapshot_connect(peers *p, raft_id to) {
-        remote *r = peers_member(p, to);
-        if (r == NULL)
-                return RQ_ENOENT;
-        outbound *out = &r->out[PEER_SNAPSHOT];
-        if (out->dial != NULL)
-                peers_out_end(out); /* the connection of an earlier snapshot */
-        return peers_out_begin(p, r, PEER_SNAPSHOT, out);
-}
-
-void peers_snapshot_disconnect(peers *p, raft_id to) {
-        remote *r = peers_member(p, to);
-        if (r == NULL || r->out[PEER_SNAPSHOT].dial == NULL)
-                return;
-        r->out[PEER_SNAPSHOT].ends = true;
-        peers_touch(p, false);
-}
-
-rq_err peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, const rq_bytes pieces[static 2]) {
-        uint8_t body[PEER_SNAPSHOT_OFFER_BYTES];
-        peer_snapshot_offer_encode(offer, body);
-        return send_frame(p, offer->to, PEER_SNAPSHOT, PEER_SNAPSHOT_OFFER, rq_bytes_of(body, sizeof body), pieces, 2);
-}
-
-rq_err peers_send_position(peers *p, const peer_snapshot_offer *offer, rq_bytes members) {
-        uint8_t body[PEER_SNAPSHOT_OFFER_BYTES];
-        peer_snapshot_offer_encode(offer, body);
-        return send_frame(p, offer->to, PEER_CONTROL, PEER_SNAPSHOT_OFFER, rq_bytes_of(body, sizeof body), &members, 1);
-}
-
-rq_err peers_send_snapshot_chunk(peers *p, const peer_snapshot_chunk *chunk, rq_bytes data) {
-        uint8_t body[PEER_SNAPSHOT_CHUNK_BYTES];
-        peer_snapshot_chunk_encode(chunk, body);
-        return send_frame(p, chunk->to, PEER_SNAPSHOT, PEER_SNAPSHOT_CHUNK, rq_bytes_of(body, sizeof body), &data, 1);
-}
-
-rq_err peers_send_snapshot_reply(peers *p, const peer_snapshot_reply *reply) {
-        uint8_t body[PEER_SNAPSHOT_REPLY_BYTES];
-        peer_snapshot_reply_encode(reply, body);
-        return send_frame(p, reply->to, PEER_CONTROL, PEER_SNAPSHOT_REPLY, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-rq_err peers_send_snapshot_wanted(peers *p, const peer_snapshot_wanted *wanted) {
-        uint8_t body[PEER_SNAPSHOT_WANTED_BYTES];
-        peer_snapshot_wanted_encode(wanted, body);
-        return send_frame(p, wanted->to, PEER_CONTROL, PEER_SNAPSHOT_WANTED, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-/* --- outcomes --------------------------------------------------------------- */
-
-rq_err peers_send_profile(peers *p, const peer_profile *profile) {
-        uint8_t body[PEER_PROFILE_BYTES];
-        const rq_bytes version = rq_bytes_text(profile->sqlite_version);
-        peer_profile_encode(profile, body);
-        return send_frame(p, profile->to, PEER_CONTROL, PEER_PROFILE, rq_bytes_of(body, sizeof body), &version, 1);
-}
-
-rq_err peers_send_outcomes(peers *p, const peer_outcomes *outcomes) {
-        uint8_t body[PEER_OUTCOMES_BYTES], marks[PEER_OUTCOMES_MARKS_MAX * PEER_OUTCOMES_MARK_BYTES];
-        const rq_bytes payload = rq_bytes_of(marks, peer_outcomes_encode(outcomes, body, marks));
-        return send_frame(p, outcomes->to, PEER_CONTROL, outcomes->content ? PEER_DIGESTS : PEER_OUTCOMES,
-                          rq_bytes_of(body, sizeof body), &payload, 1);
-}
-
-rq_err peers_send_obstacle(peers *p, const peer_obstacle *obstacle) {
-        uint8_t body[PEER_OBSTACLE_BYTES];
-        peer_obstacle_encode(obstacle, body);
-        return send_frame(p, obstacle->to, PEER_CONTROL, PEER_OBSTACLE, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-rq_err peers_send_refuted(peers *p, const peer_refuted *refuted) {
-        uint8_t body[PEER_REFUTED_BYTES];
-        peer_refuted_encode(refuted, body);
-        return send_frame(p, refuted->to, PEER_CONTROL, PEER_REFUTED, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-rq_err peers_send_clock(peers *p, const peer_clock *clock) {
-        uint8_t body[PEER_CLOCK_BYTES];
-        peer_clock_encode(clock, body);
-        return send_frame(p, clock->to, PEER_CONTROL, PEER_CLOCK, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-rq_err peers_send_released(peers *p, const peer_released *released) {
-        uint8_t body[PEER_RELEASED_BYTES];
-        peer_released_encode(released, body);
-        return send_frame(p, released->to, PEER_CONTROL, PEER_RELEASED, rq_bytes_of(body, sizeof body), NULL, 0);
-}
-
-size_t peers_bulk_room(peers *p, raft_id to) {
-        remote *r = peers_member(p, to);
-        if (r == NULL || !r->out[PEER_BULK].up || peer_link_is_closing(r->out[PEER_BULK].link))
-                return 0; /* on_room() is called when the connection is up */
-        const size_t queued = peer_link_queued_bytes(r->out[PEER_BULK].link);
-        const size_t room = queued < PEERS_BULK_WINDOW_BYTES ? PEERS_BULK_WINDOW_BYTES - queued : 0;
-        if (room < PEERS_BULK_WINDOW_BYTES / 2)
-                r->out[PEER_BULK].wants_room = true;
-        return room;
-}
-
 /* --- looking at it ---------------------------------------------------------- */
 
 bool peers_is_up(const peers *p, raft_id to) {
         const remote *r = peers_member(p, to);
-        return r != NULL && r->out[PEER_CONTROL].up;
+        return r != NULL && peers_link_to(r, PEER_CONTROL) != NULL;
 }
 
-static const char *problem_of(const remote *r) {
+static const char *problem_of(const peers *p, const remote *r) {
         if (r->up)
                 return "";
         if (r->problem[0] == '\0' && r->out[PEER_CONTROL].up)
                 return "this node reaches it, but it does not reach this node";
+        if (r->problem[0] == '\0' && !peers_calls_member(p, r))
+                return p->o.self.dials_only ? "read replicas don't connect to each other"
+                                            : "it is a read replica, and has not connected to this node";
         return r->problem;
 }
 
@@ -721,19 +552,26 @@ bool peers_view_of(const peers *p, raft_id id, peers_view *ret_view) {
                 .said_addr = r->said, .protocol_minor = r->protocol_minor, .feature_level = r->feature_level,
                 .refused = r->refused_us != 0, .witness = r->witness,
                 .start = r->start, .elsewhere = r->elsewhere, .priority = r->priority,
-                .contact_interval_us = r->replica ? r->contact_interval_ms * UINT64_C(1000) : 0,
-                .since_us = r->since_us, .problem = problem_of(r),
+                .contact_interval_us = peers_is_replica(r) ? r->contact_interval_ms * UINT64_C(1000) : 0,
+                .is_called = peers_calls_member(p, r), .is_apart = p->o.self.dials_only && !peers_calls_member(p, r),
+                .since_us = r->since_us, .problem = problem_of(p, r),
         };
-        for (size_t i = 0; i < PEER_CLASSES; i++)
-                if (r->out[i].link != NULL)
-                        ret_view->queued_bytes += peer_link_queued_bytes(r->out[i].link);
-        ret_view->tls = r->out[PEER_CONTROL].link != NULL && peer_link_is_tls(r->out[PEER_CONTROL].link);
+        const peer_replica *news = ret_view->is_apart ? peers_news_of(p, id) : NULL;
+        if (news != NULL) {
+                ret_view->api_addr = news->api_addr;
+                ret_view->is_up_elsewhere = news->up;
+        }
+        for (size_t i = 0; i < (r->snapshot_rides ? PEER_SNAPSHOT : PEER_CLASSES); i++) {
+                const peer_link *link = peers_link_to(r, (peer_class) i);
+                ret_view->queued_bytes += link != NULL ? peer_link_queued_bytes(link) : 0;
+                ret_view->tls |= i == PEER_CONTROL && link != NULL && peer_link_is_tls(link);
+        }
         return true;
 }
 
 uint32_t peers_rtt_us(const peers *p, raft_id id) {
         const remote *r = peers_member(p, id);
-        return r != NULL && r->up ? peer_link_rtt_us(r->out[PEER_CONTROL].link) : 0;
+        return r != NULL && r->up ? peer_link_rtt_us(peers_link_to(r, PEER_CONTROL)) : 0;
 }
 
 void peers_get_stats(const peers *p, peers_stats *ret_stats) { *ret_stats = p->stats; }

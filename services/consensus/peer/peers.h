@@ -1,7 +1,8 @@
 /* The other members, over TCP. This node makes two connections to each of them (control and bulk),
  * and sends on those. It receives on the connections that they make. It keeps its own connections
- * up, with back-off, for as long as a member is listed. Knows neither Raft's rules nor what a
- * founding means. Belongs to the loop's thread.
+ * up, with back-off, for as long as a member is listed. A read replica connects only to voters, and
+ * both sides send on its connections. Knows neither Raft's rules nor what a founding means. Belongs
+ * to the loop's thread.
  *
  * A node that isn't a member of this cluster (by disk uuid) costs one rate-limited line in the
  * journal. Nothing of it reaches the callbacks but on_hello and on_found. No callback runs inside a
@@ -204,6 +205,14 @@ void peers_set_calls(peers *p, peers_calls calls);
 rq_err peers_look_at(peers *p, const char *address);
 bool peers_has_looked(const peers *p); /* a node has answered there */
 
+/* The cluster's feature level. From REPLICAS_LEVEL on, a read replica isn't called unless it turns out to need that. */
+void peers_set_level(peers *p, uint32_t level);
+
+typedef enum peers_sight { PEERS_SIGHT_PENDING, PEERS_SIGHT_THERE, PEERS_SIGHT_MISSING } peers_sight;
+/* Visits the address of a member that isn't called, and returns the result when it is asked again within 2 s of it.
+ * A node that has recovered the cluster says so on that occasion. *ret_problem, with MISSING: why; static. */
+peers_sight peers_look_at_member(peers *p, raft_id id, const char **ret_problem);
+
 /* Visits these addresses, where members of a cluster may be that this one has taken the place of, and tells them so:
  * changes.succession(). It goes on until the list is set anew. Copied. Not from a callback except on_turn_end and
  * on_hello. Errors: as above. */
@@ -262,9 +271,9 @@ rq_err peers_send_horizon(peers *p, const peer_horizon *message);
 rq_err peers_send_preference(peers *p, const peer_preference *message); /* an older build skips it */
 rq_err peers_send_backups(peers *p, const peer_backups *backups); /* to members of minor 7 (peers_view) or later */
 
-/* Makes a third connection to this member, until peers_snapshot_disconnect(). on_link() tells when
- * it is up or broken. Not from on_link(). Errors: RQ_ENOENT (no member), RQ_ENOMEM, RQ_EINVAL (its
- * address). */
+/* Makes a third connection to this member, or uses the bulk connection of a read replica, until
+ * peers_snapshot_disconnect(). on_link() tells when it is up or broken. Not from on_link(). Errors: RQ_ENOENT (no
+ * member), RQ_EINVAL (its address). */
 rq_err peers_snapshot_connect(peers *p, raft_id to);
 void peers_snapshot_disconnect(peers *p, raft_id to); /* from anywhere */
 rq_err peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, const rq_bytes pieces[static 2]);
@@ -284,6 +293,9 @@ rq_err peers_send_obstacle(peers *p, const peer_obstacle *obstacle); /* an older
 /* Bytes that may still be queued for this member; 0: it isn't connected, or the queue is full. If
  * the result is small, on_room() follows. One append or forward may be larger if all room is there. */
 size_t peers_bulk_room(peers *p, raft_id to);
+/* On a metered link, CLOCK, BACKUPS and requests for ALARMS are sent only this often, and else left out without an
+ * error. 0: the link to this member isn't metered. */
+uint64_t peers_report_interval_us(const peers *p, raft_id id);
 bool peers_is_up(const peers *p, raft_id to); /* the control connection is */
 
 /* For status. Text is borrowed until the loop goes on; "" where the node hasn't said HELLO yet. */
@@ -298,6 +310,9 @@ typedef struct peers_view {
         uint32_t priority;               /* likewise: its -raft-priority */
         uint64_t contact_interval_us;    /* likewise: its -raft-contact-interval; 0 unless it is a read replica */
         bool up;                         /* in both directions: this node reaches it, and it reaches this node */
+        bool is_called;                  /* this node dials it. False: it is a read replica that dials the voters */
+        bool is_apart;                   /* both nodes are such replicas: they have no connection, and need none */
+        bool is_up_elsewhere;            /* if apart: the leader said last that it is connected */
         bool refused;                    /* its machine answered last that no node runs there */
         bool tls;                        /* this node's control connection to it is encrypted */
         bool witness;                    /* by the last HELLO that was let in */

@@ -30,26 +30,55 @@ static rq_err refuse_stranger(inbound *in, const peer_hello *hello) {
         return RQ_EACCES;
 }
 
-static void attach(inbound *in, remote *r, peer_class class) {
-        const peer_hello *hello = peer_link_hello(in->link);
+/* Ends a member's use of a connection. */
+static void detach(inbound *in, peer_class class) {
+        remote *r = in->remote;
+        r->in[class] = NULL;
+        if (!in->two_way) {
+                peers_update_up(in->p, r);
+                return;
+        }
+        if (class == PEER_BULK && RQ_TAKE(r->snapshot_rides, false) && r->wants_snapshot)
+                in->p->o.snapshots.on_link(in->p->o.snapshots.arg, r->id, false);
+        peers_sending_ends(in->p, r);
+        peers_review_later(in->p);
+}
+
+static void attach(inbound *in, remote *r, const peer_hello *hello) {
+        peers *p = in->p;
+        const peer_class class = hello->class;
+        const peer_hello self = peers_hello_for(p, PEER_CONTROL);
         inbound *older = r->in[class];
-        peer_link_trust(in->link);
-        r->place = in->from;
-        r->placed = true;
-        peers_learn_address(in->p, r, hello);
-        peers_note_hello(r, hello);
-        if (older != NULL) {
-                /* The other side has noticed what this node hasn't: the older connection is dead. */
-                older->remote->in[class] = NULL;
+        in->two_way = peers_are_two_way(hello, &self);
+        if (older != NULL) { /* the other side has noticed what this node hasn't: the older connection is dead */
+                if (older->two_way || in->two_way)
+                        detach(older, class);
                 peer_link_close(older->link, RQ_ECANCELED);
         }
+        if (in->two_way && peers_out_is_wanted(r))
+                peers_stop_calling(p, r);
+        peer_link_trust(in->link);
         set_remote(in, r);
         r->in[class] = in;
+        peers_note_hello(p, r, hello);
+        peers_learn_address(p, r, hello);
+        r->place = in->from;
+        r->placed = true;
+        if (in->two_way) {
+                peers_use_two_way(p, r, in->link);
+                if (class == PEER_BULK)
+                        peer_link_set_queue(in->link, PEERS_BULK_QUEUE_BYTES);
+                else
+                        peers_tell_voters(p, r);
+                peers_sending_begins(p, r, class);
+                peers_review_later(p);
+                return;
+        }
         if (r->out[PEER_CONTROL].up)
                 r->problem = "";
         peers_out_nudge(r);
-        peers_update_up(in->p, r);
-        peers_touch(in->p, false);
+        peers_update_up(p, r);
+        peers_touch(p, false);
 }
 
 /* Tells a node why it isn't wanted, and closes the connection. Its place is free for others from
@@ -81,7 +110,9 @@ static rq_err let_in(inbound *in, remote *r, const peer_hello *hello) {
         case PEERS_START_GOOD:
                 break;
         }
-        attach(in, r, hello->class);
+        if (r->out[PEER_CONTROL].two_way || r->out[PEER_BULK].two_way)
+                return RQ_ECANCELED; /* the member stops calling when it has seen those connections */
+        attach(in, r, hello);
         return RQ_OK;
 }
 
@@ -99,6 +130,8 @@ static rq_err receive_visitor(inbound *in, remote *r, const peer_hello *hello) {
                 /* A node of another cluster with this disk may be a copy of the member's folder. */
                 if (rq_uuid_is_zero(&hello->cluster_id) || rq_uuid_equal(&hello->cluster_id, &in->p->o.self.cluster_id))
                         peers_learn_address(in->p, r, hello);
+                if (!is_ours && !peers_calls_member(in->p, r)) /* it may have recovered the cluster */
+                        (void) peers_look_at_member(in->p, r->id, &(const char *) { NULL });
                 peers_out_nudge(r); /* also so that the visitor hears of this node's founding */
         }
         peers_touch(in->p, true);
@@ -116,7 +149,7 @@ static rq_err receive_stranger(inbound *in, const peer_hello *hello) {
                 peer_removed_encode(p->o.changes.configuration(p->o.changes.arg), body);
                 return dismiss_with(in, PEER_REMOVED, rq_bytes_of(body, sizeof body));
         case PEERS_STRANGER_ADMIT:
-                r = peers_admit(p, hello);
+                r = peers_admit_hello(p, hello);
                 return r != NULL ? let_in(in, r, hello) : RQ_ECANCELED;
         case PEERS_STRANGER_REFUSE:
                 break;
@@ -168,58 +201,6 @@ static rq_err on_hello(void *owner, peer_link *link, const peer_hello *hello) {
 
 /* --- frames ----------------------------------------------------------------- */
 
-static bool is_believable(inbound *in, raft_term term) {
-        const peers_changes *changes = &in->p->o.changes;
-        if (changes->term_max == NULL || term <= changes->term_max(changes->arg))
-                return true;
-        in->problem = "it sent an impossibly high term";
-        return false;
-}
-
-static rq_err judged(rq_err r) { return r == RQ_ENOMEM || r == RQ_EFULL ? RQ_OK : r; }
-
-static rq_err take_message(inbound *in, const peer_header *header, rq_bytes body, rq_bytes payload) {
-        const peers_callbacks *callbacks = &in->p->o.callbacks;
-        raft_message message;
-        rq_err r = peer_raft_decode(header->type, body, &message);
-        if (r < 0)
-                return r;
-        if (message.from != in->remote->id || message.to != in->p->id)
-                return RQ_EPROTO;
-        if (!is_believable(in, peer_raft_highest_term(&message)))
-                return RQ_EPROTO;
-        /* Nobody hands leadership over to a node that isn't a member. Without this flag a live
-         * leader is protected from that node's request. */
-        if (in->remote->admitted && message.type == RAFT_MSG_VOTE)
-                message.vote.transfer = false;
-        return judged(callbacks->on_message(callbacks->arg, in->remote->id, &message, payload));
-}
-
-static rq_err take_forward(inbound *in, rq_bytes body, rq_bytes payload) {
-        const peers_callbacks *callbacks = &in->p->o.callbacks;
-        driver_forward forward;
-        raft_id to;
-        rq_err r = peer_forward_decode(body, &to, &forward);
-        if (r < 0)
-                return r;
-        if (forward.to != in->remote->id || to != in->p->id)
-                return RQ_EPROTO;
-        forward.body = payload;
-        return judged(callbacks->on_forward(callbacks->arg, &forward));
-}
-
-static rq_err take_refusal(inbound *in, rq_bytes body) {
-        const peers_callbacks *callbacks = &in->p->o.callbacks;
-        peer_refusal refusal;
-        rq_err r = peer_refusal_decode(body, &refusal);
-        if (r < 0)
-                return r;
-        if (refusal.from != in->remote->id || refusal.to != in->p->id)
-                return RQ_EPROTO;
-        callbacks->on_forward_refused(callbacks->arg, in->remote->id, refusal.term, refusal.seed, refusal.err);
-        return RQ_OK;
-}
-
 static rq_err take_found(inbound *in, rq_bytes body, rq_bytes payload) {
         const peers_callbacks *callbacks = &in->p->o.callbacks;
         bool virgin;
@@ -246,255 +227,10 @@ static rq_err take_join(inbound *in, rq_bytes body, rq_bytes credentials) {
         return peer_link_send(in->link, PEER_JOIN_REPLY, rq_bytes_of(encoded, sizeof encoded), &piece, 1);
 }
 
-static rq_err take_ping(inbound *in, rq_bytes body) {
-        peer_ping ping;
-        rq_err r = peer_ping_decode(body, &ping);
-        if (r < 0)
-                return r;
-        if (ping.from != in->remote->id || ping.to != in->p->id)
-                return RQ_EPROTO;
-        const peers_changes *changes = &in->p->o.changes;
-        const bool with_lags = changes->lags != NULL && peer_link_hello(in->link)->protocol_minor >= PEER_MINOR_LAGS;
-        const peer_lags lags = with_lags ? changes->lags(changes->arg) : (peer_lags) {0};
-        uint8_t encoded[MEMBERSHIP_COUNT_MAX * PEER_LAG_BYTES];
-        const rq_bytes payload = rq_bytes_of(encoded, peer_lags_encode(&lags, encoded));
-        return judged(peer_link_send(in->link, PEER_PONG, body, &payload, 1));
-}
-
-static rq_err take_turn(inbound *in, rq_bytes body, rq_bytes word) {
-        const peers_changes *changes = &in->p->o.changes;
-        raft_id from, to;
-        rq_err r = peer_turn_decode(body, &from, &to);
-        if (r < 0 || from != in->remote->id || to != in->p->id)
-                return RQ_EPROTO;
-        if (changes->on_turn != NULL)
-                changes->on_turn(changes->arg, from, word);
-        return RQ_OK;
-}
-
-static rq_err take_backups(inbound *in, rq_bytes body) {
-        const peers_changes *changes = &in->p->o.changes;
-        peer_backups said;
-        rq_err r = peer_backups_decode(body, &said);
-        if (r < 0 || said.from != in->remote->id || said.to != in->p->id)
-                return RQ_EPROTO;
-        if (changes->on_backups != NULL)
-                changes->on_backups(changes->arg, &said);
-        return RQ_OK;
-}
-
-static rq_err take_safety(inbound *in, rq_bytes body) {
-        const peers_changes *changes = &in->p->o.changes;
-        peer_safety said;
-        rq_err r = peer_safety_decode(body, &said);
-        if (r < 0 || said.from != in->remote->id || said.to != in->p->id)
-                return RQ_EPROTO;
-        if (changes->on_safety != NULL)
-                changes->on_safety(changes->arg, &said);
-        return RQ_OK;
-}
-
-static rq_err take_horizon(inbound *in, rq_bytes body) {
-        const peers_changes *changes = &in->p->o.changes;
-        peer_horizon message;
-        rq_err r = peer_horizon_decode(body, &message);
-        if (r < 0 || message.from != in->remote->id || message.to != in->p->id)
-                return RQ_EPROTO;
-        if (changes->on_horizon != NULL)
-                changes->on_horizon(changes->arg, &message);
-        return RQ_OK;
-}
-
-static rq_err take_preference(inbound *in, rq_bytes body) {
-        const peers_changes *changes = &in->p->o.changes;
-        peer_preference message;
-        rq_err r = peer_preference_decode(body, &message);
-        if (r < 0 || message.from != in->remote->id || message.to != in->p->id)
-                return RQ_EPROTO;
-        if (changes->on_preference != NULL)
-                changes->on_preference(changes->arg, &message);
-        return RQ_OK;
-}
-
-static rq_err take_alarms(inbound *in, rq_bytes body, rq_bytes list) {
-        const peers_changes *changes = &in->p->o.changes;
-        raft_id from, to;
-        bool asks;
-        rq_err r = peer_alarms_decode(body, &from, &to, &asks);
-        if (r < 0 || from != in->remote->id || to != in->p->id)
-                return RQ_EPROTO;
-        if (changes->on_alarms != NULL)
-                changes->on_alarms(changes->arg, from, asks, list);
-        return RQ_OK;
-}
-
-static rq_err take_remove(inbound *in, peer_type type, rq_bytes body, rq_bytes payload) {
-        const peers_changes *changes = &in->p->o.changes;
-        peer_remove remove;
-        rq_err r = peer_remove_decode(body, payload, &remove);
-        if (r < 0)
-                return r;
-        if (remove.from != in->remote->id || remove.to != in->p->id || changes->on_remove == NULL)
-                return RQ_EPROTO;
-        remove.type = type;
-        changes->on_remove(changes->arg, &remove, payload);
-        return RQ_OK;
-}
-
-static rq_err take_remove_reply(inbound *in, rq_bytes body, rq_bytes payload) {
-        const peers_changes *changes = &in->p->o.changes;
-        peer_remove_reply reply;
-        rq_err r = peer_remove_reply_decode(body, payload, &reply);
-        if (r < 0)
-                return r;
-        if (reply.is.from != in->remote->id || reply.is.to != in->p->id || changes->on_remove_reply == NULL)
-                return RQ_EPROTO;
-        changes->on_remove_reply(changes->arg, &reply, payload);
-        return RQ_OK;
-}
-
-static rq_err take_snapshot_frame(inbound *in, const peer_header *header, rq_bytes body, rq_bytes payload) {
-        const peers_snapshots *to = &in->p->o.snapshots;
-        const raft_id from = in->remote->id, self = in->p->id;
-        peer_snapshot_offer offer;
-        peer_snapshot_chunk chunk;
-        rq_err r;
-        if (header->type == PEER_SNAPSHOT_OFFER) {
-                r = peer_snapshot_offer_decode(body, payload, &offer);
-                if (r < 0 || offer.from != from || offer.to != self || !is_believable(in, offer.term) ||
-                    !is_believable(in, offer.index_term))
-                        return RQ_EPROTO;
-                return to->on_offer(to->arg, &offer, payload);
-        }
-        r = peer_snapshot_chunk_decode(body, payload, &chunk);
-        if (r < 0 || chunk.from != from || chunk.to != self)
-                return RQ_EPROTO;
-        to->on_chunk(to->arg, &chunk, payload);
-        return RQ_OK;
-}
-
-static rq_err take_snapshot_word(inbound *in, const peer_header *header, rq_bytes body) {
-        const peers_snapshots *to = &in->p->o.snapshots;
-        const raft_id from = in->remote->id, self = in->p->id;
-        peer_snapshot_reply reply;
-        peer_snapshot_wanted wanted;
-        rq_err r;
-        if (header->type == PEER_SNAPSHOT_REPLY) {
-                r = peer_snapshot_reply_decode(body, &reply);
-                if (r < 0 || reply.from != from || reply.to != self)
-                        return RQ_EPROTO;
-                to->on_reply(to->arg, &reply);
-                return RQ_OK;
-        }
-        r = peer_snapshot_wanted_decode(body, &wanted);
-        if (r < 0 || wanted.from != from || wanted.to != self)
-                return RQ_EPROTO;
-        to->on_wanted(to->arg, &wanted);
-        return RQ_OK;
-}
-
-static rq_err take_snapshot(inbound *in, const peer_header *header, rq_bytes body, rq_bytes payload) {
-        const bool words = header->type == PEER_SNAPSHOT_REPLY || header->type == PEER_SNAPSHOT_WANTED;
-        if (in->p->o.snapshots.on_offer == NULL)
-                return RQ_EPROTO;
-        return words ? take_snapshot_word(in, header, body) : take_snapshot_frame(in, header, body, payload);
-}
-
-/* Whether a node may send this type of frame although it isn't a member as far as this node knows.
- * It may be a leader that this node doesn't know yet, and has to say what a leader says. A frame by
- * which a removed node could make others do something isn't among them. */
-static bool may_be_unlisted(uint16_t type) {
-        switch (type) {
-        case PEER_RAFT_FIRST + (int) RAFT_MSG_VOTE:
-        case PEER_RAFT_FIRST + (int) RAFT_MSG_VOTE_REPLY:
-        case PEER_RAFT_FIRST + (int) RAFT_MSG_APPEND:
-        case PEER_RAFT_FIRST + (int) RAFT_MSG_APPEND_REPLY:
-        case PEER_RAFT_FIRST + (int) RAFT_MSG_HEARTBEAT:
-        case PEER_RAFT_FIRST + (int) RAFT_MSG_HEARTBEAT_REPLY:
-        case PEER_RAFT_FIRST + (int) RAFT_MSG_READ_REPLY: /* this node has asked */
-        case PEER_FORWARD_REFUSED:                  /* likewise */
-        case PEER_PROFILE:
-        case PEER_OUTCOMES:
-        case PEER_DIGESTS:
-        case PEER_SNAPSHOT_OFFER:
-        case PEER_SNAPSHOT_CHUNK: return true;
-        default: return false;
-        }
-}
-
-/* Whether a node sends this type of frame to its members unasked. From a node that isn't listed it is ignored: closing
- * the connection would cut this node off from a leader that it doesn't know yet. */
-static bool is_report(uint16_t type) {
-        switch (type) {
-        case PEER_ALARMS:
-        case PEER_BACKUPS:
-        case PEER_CLOCK:
-        case PEER_HORIZON:
-        case PEER_OBSTACLE:
-        case PEER_PREFERENCE:
-        case PEER_REFUTED:
-        case PEER_RELEASED:
-        case PEER_SAFETY:
-        case PEER_TURN: return true;
-        default: return false;
-        }
-}
-
-static rq_err take_outcomes(inbound *in, const peer_header *header, rq_bytes body, rq_bytes payload) {
-        const peers_outcomes *to = &in->p->o.outcomes;
-        const raft_id from = in->remote->id, self = in->p->id;
-        peer_profile profile;
-        peer_outcomes outcomes;
-        peer_refuted refuted;
-        peer_clock clock;
-        peer_released released;
-        peer_obstacle obstacle;
-        rq_err r;
-        if (to->on_outcomes == NULL)
-                return RQ_EPROTO;
-        if (header->type == PEER_PROFILE) {
-                r = peer_profile_decode(body, payload, &profile);
-                if (r < 0 || profile.from != from || profile.to != self)
-                        return RQ_EPROTO;
-                to->on_profile(to->arg, &profile);
-        } else if (header->type == PEER_OUTCOMES || header->type == PEER_DIGESTS) {
-                r = peer_outcomes_decode(body, payload, &outcomes);
-                if (r < 0 || outcomes.from != from || outcomes.to != self)
-                        return RQ_EPROTO;
-                outcomes.content = header->type == PEER_DIGESTS;
-                if (outcomes.count == 0 && !outcomes.content)
-                        return RQ_EPROTO;
-                to->on_outcomes(to->arg, &outcomes);
-        } else if (header->type == PEER_CLOCK) {
-                r = peer_clock_decode(body, &clock);
-                if (r < 0 || clock.from != from || clock.to != self)
-                        return RQ_EPROTO;
-                to->on_clock(to->arg, &clock);
-        } else if (header->type == PEER_RELEASED) {
-                r = peer_released_decode(body, &released);
-                if (r < 0 || released.from != from || released.to != self)
-                        return RQ_EPROTO;
-                to->on_released(to->arg, &released);
-        } else if (header->type == PEER_OBSTACLE) {
-                r = peer_obstacle_decode(body, &obstacle);
-                if (r < 0 || obstacle.from != from || obstacle.to != self)
-                        return RQ_EPROTO;
-                to->on_obstacle(to->arg, &obstacle);
-        } else {
-                r = peer_refuted_decode(body, &refuted);
-                if (r < 0 || refuted.from != from || refuted.to != self)
-                        return RQ_EPROTO;
-                to->on_refuted(to->arg, &refuted);
-        }
-        return RQ_OK;
-}
-
 static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, rq_bytes body, rq_bytes payload) {
         inbound *in = owner;
         peers *p = in->p;
-        p->stats.frames_in++;
-        p->stats.bytes_in += PEER_HEADER_BYTES + body.size + payload.size;
-        peers_touch(p, false);
+        peers_count_frame(p, body, payload);
         if (header->type == PEER_FOUND)
                 return take_found(in, body, payload);
         if (header->type == PEER_JOIN)
@@ -503,46 +239,20 @@ static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, 
                 return peers_take_succession(p, link, false, body, payload);
         if (in->remote == NULL)
                 return RQ_EPROTO;
-        if (header->type == PEER_PING)
-                return take_ping(in, body);
-        if (in->remote->admitted && is_report(header->type))
-                return RQ_OK;
-        if (in->remote->admitted && !may_be_unlisted(header->type)) {
-                in->problem = "it isn't a member as far as this node knows, and may only vote and lead";
-                return RQ_EPROTO;
-        }
-        if (header->type == PEER_TURN)
-                return take_turn(in, body, payload);
-        if (header->type == PEER_BACKUPS)
-                return take_backups(in, body);
-        if (header->type == PEER_SAFETY)
-                return take_safety(in, body);
-        if (header->type == PEER_HORIZON)
-                return take_horizon(in, body);
-        if (header->type == PEER_PREFERENCE)
-                return take_preference(in, body);
-        if (header->type == PEER_ALARMS)
-                return take_alarms(in, body, payload);
-        if (header->type == PEER_REMOVE || header->type == PEER_PROMOTE || header->type == PEER_DEMOTE)
-                return take_remove(in, (peer_type) header->type, body, payload);
-        if (header->type == PEER_REMOVE_REPLY)
-                return take_remove_reply(in, body, payload);
-        if (header->type == PEER_FORWARD)
-                return take_forward(in, body, payload);
-        if (header->type == PEER_FORWARD_REFUSED)
-                return take_refusal(in, body);
-        if (header->type >= PEER_SNAPSHOT_OFFER && header->type <= PEER_SNAPSHOT_WANTED)
-                return take_snapshot(in, header, body, payload);
-        if (header->type >= PEER_PROFILE && header->type <= PEER_RELEASED)
-                return take_outcomes(in, header, body, payload);
-        return take_message(in, header, body, payload);
+        peers_source source = { .p = p, .remote = in->remote, .link = link };
+        const rq_err r = peers_take_frame(&source, header, body, payload);
+        if (source.problem != NULL)
+                in->problem = source.problem;
+        return r;
 }
 
 /* --- life ------------------------------------------------------------------- */
 
 static void on_drained(void *owner, peer_link *link) {
-        (void) owner;
+        inbound *in = owner;
         (void) link;
+        if (in->two_way && in->remote->in[PEER_BULK] == in)
+                peers_bulk_drained(in->p, in->remote);
 }
 
 static void log_end(const inbound *in, rq_err reason) {
@@ -598,12 +308,17 @@ static void on_end(void *owner, peer_link *link, rq_err reason) {
         remote *r = in->remote;
         peers_count_link(p, link);
         log_end(in, reason);
-        forget(in);
-        if (r != NULL) {
+        const peer_class class = r != NULL ? peer_link_hello(link)->class : PEER_CONTROL;
+        if (r != NULL && r->in[class] == in) {
                 if (r->problem[0] == '\0')
                         r->problem = reason == RQ_OK ? "it has closed the connection" : "the connection broke";
-                peers_update_up(p, r);
+                detach(in, class);
+                /* Only the replica can make the connection anew, and it may not notice on an idle one. */
+                const inbound *other = r->in[class == PEER_CONTROL ? PEER_BULK : PEER_CONTROL];
+                if (in->two_way && other != NULL && other->two_way)
+                        peer_link_close(other->link, RQ_ECANCELED);
         }
+        forget(in);
         peers_touch(p, r == NULL);
         free(in);
 }

@@ -101,25 +101,50 @@ static rq_err found_another_cluster(outbound *out, const peer_hello *hello) {
 }
 
 static void come_up(outbound *out, const peer_hello *hello) {
+        peers *p = out->p;
         remote *r = out->remote;
         out->up = true;
-        out->wants_room = false;
         if (out->class == PEER_SNAPSHOT) {
-                out->p->o.snapshots.on_link(out->p->o.snapshots.arg, r->id, true);
-                peers_touch(out->p, false);
+                p->o.snapshots.on_link(p->o.snapshots.arg, r->id, true);
+                peers_touch(p, false);
                 return;
         }
-        if (out->class == PEER_CONTROL) {
-                out->p->stats.remade_count += r->met;
-                r->met = true;
-        }
+        out->two_way = peers_are_two_way(&(peer_hello) { .dials_only = out->dials_only, .class = out->class }, hello);
         r->refusal_told = false;
-        r->problem = "";
-        peers_note_hello(r, hello);
-        peers_update_up(out->p, r);
-        if (out->class == PEER_BULK)
-                out->p->o.callbacks.on_room(out->p->o.callbacks.arg, r->id);
-        peers_touch(out->p, true);
+        peers_note_hello(p, r, hello);
+        if (out->two_way) {
+                peers_use_two_way(p, r, out->link);
+                for (size_t i = 0; i < PEER_CLASSES; i++)
+                        if (r->in[i] != NULL)
+                                peer_link_close(r->in[i]->link, RQ_ECANCELED);
+        }
+        peers_sending_begins(p, r, out->class);
+}
+
+/* Nobody calls a read replica. So it must call a voter that has joined while it was away, wherever it meets one. */
+static void meet_stranger(peers *p, const peer_hello *hello) {
+        const peers_changes *changes = &p->o.changes;
+        if (p->o.self.dials_only && !hello->dials_only && peers_is_formed(p) && changes->on_stranger != NULL &&
+            rq_uuid_equal(&hello->cluster_id, &p->o.self.cluster_id) &&
+            peers_member_of_disk(p, &hello->disk_uuid) == NULL &&
+            changes->on_stranger(changes->arg, hello) == PEERS_STRANGER_ADMIT)
+                (void) peers_admit_hello(p, hello);
+}
+
+static bool is_look(const outbound *out) { return out == &out->remote->look; }
+
+static rq_err end_look(outbound *out, const peer_hello *hello) {
+        peers *p = out->p;
+        remote *r = out->remote;
+        const bool is_member = rq_uuid_equal(&hello->disk_uuid, &r->disk_uuid) &&
+                               rq_uuid_equal(&hello->cluster_id, &p->o.self.cluster_id);
+        if (awaits_succession(out, hello))
+                return RQ_OK;
+        if (is_member)
+                peers_note_role(p, r, hello); /* it may have become a voter */
+        peers_end_look(r, is_member ? NULL : address_taken);
+        peers_touch(p, false);
+        return RQ_ECANCELED;
 }
 
 /* A seed's address has answered. A member that is found there is a member like the others: its own
@@ -129,8 +154,11 @@ static rq_err meet_seed(outbound *out, const peer_hello *hello) {
         remote *m = peers_member_of_disk(p, &hello->disk_uuid);
         out->remote->problem = "";
         out->remote->asked = false;
-        if (m != NULL && rq_uuid_equal(&hello->cluster_id, &p->o.self.cluster_id))
+        if (m != NULL && rq_uuid_equal(&hello->cluster_id, &p->o.self.cluster_id)) {
+                peers_note_role(p, m, hello);
                 peers_learn_address(p, m, hello);
+        }
+        meet_stranger(p, hello);
         peers_touch(p, true);
         return RQ_OK;
 }
@@ -141,6 +169,8 @@ static rq_err on_hello(void *owner, peer_link *link, const peer_hello *hello) {
         remote *r = out->remote;
         uint32_t more;
         r->answered = true;
+        if (is_look(out))
+                return end_look(out, hello);
         if (rq_uuid_equal(&hello->disk_uuid, &p->o.self.disk_uuid))
                 return found_myself(out, hello);
         if (r->behind) {
@@ -151,6 +181,7 @@ static rq_err on_hello(void *owner, peer_link *link, const peer_hello *hello) {
                 return meet_seed(out, hello);
         if (!rq_uuid_equal(&hello->disk_uuid, &r->disk_uuid)) {
                 r->problem = address_taken;
+                meet_stranger(p, hello);
                 if (rq_log_allowed(&p->limit_foreign, &more))
                         rq_log_event(LOG_WARNING, RQ_MSG_NODE_FOREIGN,
                                      "At %s node \"%s\" was expected, but a node \"%s\" with another disk uuid "
@@ -176,14 +207,11 @@ static rq_err on_hello(void *owner, peer_link *link, const peer_hello *hello) {
         return RQ_OK;
 }
 
-/* Takes a frame that comes back on this connection. There are few of them: hardly anything is
- * answered on the connection that the other side has made. */
+/* Takes a frame that comes back on this connection. Unless it is two-way, these are only a few responses. */
 static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, rq_bytes body, rq_bytes payload) {
         outbound *out = owner;
         const peers_changes *changes = &out->p->o.changes;
         peer_join_reply reply;
-        peer_ping ping;
-        peer_lags lags;
         raft_index configuration;
         rq_err r = RQ_EPROTO;
         if (header->type == PEER_SUCCEEDED) {
@@ -197,14 +225,6 @@ static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, 
                 r = peer_join_reply_decode(body, payload, &reply);
                 if (r >= 0)
                         changes->on_join_reply(changes->arg, peer_link_hello(link), &reply, payload);
-                peers_touch(out->p, false);
-        } else if (header->type == PEER_PONG && out->remote->id != 0) {
-                r = peer_ping_decode(body, &ping);
-                if (r < 0 || ping.from != out->p->id || ping.to != out->remote->id ||
-                    peer_lags_decode(payload, &lags) < 0)
-                        return RQ_EPROTO;
-                if (changes->on_pong != NULL)
-                        changes->on_pong(changes->arg, out->remote->id, ping.number, &lags);
                 peers_touch(out->p, false);
         } else if (header->type == PEER_REMOVED && changes->on_removed != NULL) {
                 r = peer_removed_decode(body, &configuration);
@@ -223,6 +243,10 @@ static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, 
                 changes->on_old_copy(changes->arg, peer_link_hello(link), &told);
                 peers_touch(out->p, false);
                 r = RQ_ECONFIG;
+        } else if (out->two_way || (header->type == PEER_PONG && out->remote->id != 0)) {
+                peers_source source = { .p = out->p, .remote = out->remote, .link = link };
+                peers_count_frame(out->p, body, payload);
+                r = peers_take_frame(&source, header, body, payload);
         }
         return r;
 }
@@ -230,11 +254,8 @@ static rq_err on_frame(void *owner, peer_link *link, const peer_header *header, 
 static void on_drained(void *owner, peer_link *link) {
         outbound *out = owner;
         (void) link;
-        if (!out->up || !out->wants_room)
-                return;
-        out->wants_room = false;
-        out->p->o.callbacks.on_room(out->p->o.callbacks.arg, out->remote->id);
-        peers_touch(out->p, false);
+        if (out->up && out->class == PEER_BULK)
+                peers_bulk_drained(out->p, out->remote);
 }
 
 /* Keeps why the member isn't connected, in words that outlive the link. */
@@ -294,7 +315,15 @@ static void on_end(void *owner, peer_link *link, rq_err reason) {
         peers *p = out->p;
         const bool was_up = out->up;
         const bool goes_plain = change_over(out);
+        const bool was_two_way = RQ_TAKE(out->two_way, false);
         peers_count_link(p, link);
+        if (is_look(out) && !goes_plain) {
+                out->link = NULL;
+                peers_end_look(out->remote, reason == RQ_ETLS ? "the TLS handshake fails" : "no rq node of this "
+                                                                                            "cluster answers there");
+                peers_touch(p, false);
+                return;
+        }
         if (!goes_plain)
                 log_end(out, reason);
         if (out->class != PEER_SNAPSHOT) /* the other connections tell */
@@ -305,9 +334,12 @@ static void on_end(void *owner, peer_link *link, rq_err reason) {
         if (was_up && out->class == PEER_SNAPSHOT) {
                 p->o.snapshots.on_link(p->o.snapshots.arg, out->remote->id, false);
         } else if (was_up) {
-                peers_update_up(p, out->remote);
-                p->o.callbacks.on_down(p->o.callbacks.arg, out->remote->id, false);
+                peers_sending_ends(p, out->remote);
         }
+        /* The other one may be dead as well, as after a change of address, and an idle one takes long to notice. */
+        const outbound *other = &out->remote->out[out->class == PEER_CONTROL ? PEER_BULK : PEER_CONTROL];
+        if (was_two_way && other->two_way)
+                peer_link_close(other->link, RQ_ECANCELED);
         if (goes_plain)
                 peer_dial_at_once(out->dial);
         else
@@ -320,12 +352,13 @@ static void on_connected(void *owner, int fd) {
         outbound *out = owner;
         struct sockaddr_storage there;
         socklen_t there_size = sizeof there;
-        if (getpeername(fd, (struct sockaddr *) &there, &there_size) == 0 &&
+        if (!is_look(out) && getpeername(fd, (struct sockaddr *) &there, &there_size) == 0 &&
             peer_place_of((struct sockaddr *) &there, &out->remote->place))
                 out->remote->placed = true;
         out->remote->refused_us = 0;
         peer_hello self = peers_hello_for(out->p, out->class);
-        self.visitor = out->remote->id == 0;
+        self.visitor = out->remote->id == 0 || is_look(out);
+        out->dials_only = self.dials_only;
         const size_t queue = out->class == PEER_BULK || out->class == PEER_SNAPSHOT ? PEERS_BULK_QUEUE_BYTES
                                                                                     : PEERS_CONTROL_QUEUE_BYTES;
         const peer_transport_options transport = { .security = &out->p->security,
@@ -340,6 +373,11 @@ static void on_dial_failed(void *owner, const char *problem, bool refused) {
         remote *r = out->remote;
         if (out->class == PEER_SNAPSHOT)
                 return; /* the other connections tell */
+        if (is_look(out)) {
+                peers_touch(out->p, false);
+                peers_end_look(r, problem);
+                return;
+        }
         if (r->id == 0 && (!r->tried || refused != (r->refused_us != 0)))
                 peers_touch(out->p, true);
         r->tried = true;
@@ -357,9 +395,10 @@ static void on_dial_failed(void *owner, const char *problem, bool refused) {
 static bool may_connect(void *owner) {
         const outbound *out = owner;
         remote *r = out->remote;
-        for (size_t i = 0; r->id != 0 && i < out->p->member_count; i++) {
+        for (size_t i = 0; r->id != 0 && !is_look(out) && i < out->p->member_count; i++) {
                 const remote *other = out->p->members[i];
-                if (other->id != r->id && other->up && strcmp(other->address, r->address) == 0) {
+                if (other->id != r->id && other->up && peers_out_is_wanted(other) &&
+                    strcmp(other->address, r->address) == 0) {
                         r->problem = address_taken;
                         r->refused_us = 0;
                         return false;
@@ -372,9 +411,11 @@ rq_err peers_out_begin(peers *p, remote *r, peer_class class, outbound *out) {
         static const peer_dial_handlers handlers = { on_connected, on_dial_failed, may_connect };
         *out = (outbound) { .p = p, .remote = r, .class = class };
         rq_err err = peer_dial_new(p->o.loop, p->resolver, r->address, &handlers, out, &out->dial);
-        if (err >= 0)
-                peer_dial_at_once(out->dial);
-        return err;
+        if (err < 0)
+                return err;
+        peer_dial_set_longest(out->dial, peers_contact_interval_us(p, NULL));
+        peer_dial_at_once(out->dial);
+        return RQ_OK;
 }
 
 void peers_out_end(outbound *out) {
@@ -382,7 +423,7 @@ void peers_out_end(outbound *out) {
         if (out->link != NULL)
                 peers_count_link(out->p, out->link);
         out->link = peer_link_free(out->link);
-        out->up = false;
+        out->up = out->two_way = false;
 }
 
 bool peers_out_is_wanted(const remote *r) { return r->out[PEER_CONTROL].dial != NULL; }

@@ -23,6 +23,7 @@ struct enrollment {
         struct former_address *former_address;
         const struct join_auth *join_auth;
         const struct leader *leader;
+        const struct lookout *lookout;
         const struct old_copies *old_copies;
         struct roster *roster;
 
@@ -261,13 +262,17 @@ void enrollment_on_removed(struct enrollment *e, const peer_hello *from, raft_in
         node_wake(e->node);
 }
 
-/* A member stops visiting the addresses of -join once it is connected to all others. */
+/* A member stops visiting the addresses of -join once it is connected to all others. A read replica goes
+ * back to them when it reaches no voter: all may have been replaced. */
 static void step(void *arg) {
         struct enrollment *e = arg;
         rq_assert(e->forming == NULL || node_is_unformed(e->node));
         if (e->joining != NULL && !node_is_unformed(e->node) && leader_was_known(e->leader) &&
             steering_is_complete(e->node))
                 e->joining = joining_free(e->joining);
+        else if (e->joining == NULL && lookout_is_stranded(e->lookout) && node_is_active_member(e->node) &&
+                 node_leader(e->node) == 0 && e->node->o.config.join[0] != '\0')
+                (void) begin_joining(e); /* without memory, the next step tries again */
 }
 
 const forming *enrollment_forming(const struct enrollment *e) { return e->forming; }
@@ -354,12 +359,14 @@ rq_err enrollment_on_found(struct enrollment *e, const peer_hello *from, bool vi
 
 rq_err enrollment_init(struct enrollment *e, node_context *node, struct directory *directory,
                        struct former_address *former_address, const struct join_auth *join_auth,
-                       const struct leader *leader, const struct old_copies *old_copies, struct roster *roster) {
+                       const struct leader *leader, const struct lookout *lookout, const struct old_copies *old_copies,
+                       struct roster *roster) {
         e->node = node;
         e->directory = directory;
         e->former_address = former_address;
         e->join_auth = join_auth;
         e->leader = leader;
+        e->lookout = lookout;
         e->old_copies = old_copies;
         e->roster = roster;
         node->reopener = (node_reopener) { .close = close_directory, .open = open_again, .arg = e };

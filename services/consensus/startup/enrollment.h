@@ -13,6 +13,7 @@
 #include "membership/forming.h"
 #include "membership/join_auth.h"
 #include "membership/joining.h"
+#include "membership/lookout.h"
 #include "membership/old_copies.h"
 #include "membership/roster.h"
 #include "startup/directory.h"
@@ -21,7 +22,8 @@ struct enrollment;
 extern const part enrollment_part;
 rq_err enrollment_init(struct enrollment *e, node_context *node, struct directory *directory,
                        struct former_address *former_address, const struct join_auth *join_auth,
-                       const struct leader *leader, const struct old_copies *old_copies, struct roster *roster);
+                       const struct leader *leader, const struct lookout *lookout, const struct old_copies *old_copies,
+                       struct roster *roster);
 
 /* To be called when the directory is open, and the peers exist. Errors are logged. */
 rq_err enrollment_begin(struct enrollment *e);

@@ -113,14 +113,15 @@ static bool is_lagging(const struct status *st, const raft_progress_view *p, uin
         return p->contact_us != 0 && p->match < lag_clock_overdue(&st->lag, now_us);
 }
 
-/* p: NULL unless this node leads. A read replica may respond late to a probe, and to heartbeats if its link is busy. */
+/* p: NULL unless this node leads. A read replica isn't probed, and responds late to heartbeats if its link is busy. */
 static bool is_reachable(const struct status *st, const member *m, const peers_view *view, const raft_progress_view *p,
                          const consensus_probe *probe, uint32_t *ret_rtt_us) {
         const uint64_t now_us = rq_clock_mono_us(), election_us = st->node->o.config.election_us;
         bool answered;
         if (probe != NULL && probes_view(probe, membership_raft_id(&m->disk_uuid), &answered, ret_rtt_us))
-                return answered || (m->stays && view->up && p != NULL &&
-                                    now_us - p->contact_us < election_us / 2 + quiet_us(view));
+                return answered;
+        if (view->is_apart)
+                return view->is_up_elsewhere && node_leader(st->node) != 0;
         if (!view->up || p == NULL)
                 return view->up;
         return m->stays ? silent_us(p, now_us) < OFFLINE_US + quiet_us(view) : now_us - p->contact_us < election_us;

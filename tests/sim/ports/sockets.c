@@ -26,6 +26,12 @@ void peer_socket_address(int fd, char ret_text[static PEER_SOCKET_ADDRESS_BYTES]
         net_address_of(connection_of(fd)->ends[!side_of(fd)].node, ret_text);
 }
 
+void peer_socket_set_patience(int fd, uint64_t quiet_us, uint64_t probe_us) {
+        (void) fd;
+        (void) quiet_us;
+        (void) probe_us;
+}
+
 uint32_t peer_socket_rtt_us(int fd) {
         (void) fd;
         return 0;

@@ -273,9 +273,12 @@ static inline void open_node(world *w, int i, const char *listen, const rq_uuid 
                                on_found, is_virgin, n },
         };
         options.changes = (peers_changes) {
-                on_join,     on_join_reply, on_remove, on_remove_reply, on_stranger, on_removed, on_start,
-                on_twin,     on_old_copy, configuration, on_turn,        on_backups,  NULL,       NULL,
-                NULL,        on_alarms,   on_pong, lags_of, term_max, NULL, NULL, succession_for, on_succeeded, n
+                .on_join = on_join, .on_join_reply = on_join_reply, .on_remove = on_remove,
+                .on_remove_reply = on_remove_reply, .on_stranger = on_stranger, .on_removed = on_removed,
+                .on_start = on_start, .on_twin = on_twin, .on_old_copy = on_old_copy, .configuration = configuration,
+                .on_turn = on_turn, .on_backups = on_backups, .on_alarms = on_alarms, .on_pong = on_pong,
+                .lags = lags_of, .term_max = term_max, .succession = succession_for, .on_succeeded = on_succeeded,
+                .arg = n,
         };
         (void) snprintf(options.self.node_id, sizeof options.self.node_id, "n%d", i);
         (void) snprintf(options.self.api_addr, sizeof options.self.api_addr, "localhost:%d", 4001 + i);

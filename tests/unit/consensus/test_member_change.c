@@ -11,6 +11,7 @@
 #include "core/catch_up.h"
 #include "core/member_change.h"
 #include "core/quorum_trial.h"
+#include "feature_levels.h"
 
 static membership now;
 static bool alive[MEMBERSHIP_COUNT_MAX];
@@ -42,7 +43,8 @@ static void voters(uint32_t count) {
         }
 }
 
-static void joins(const member *who) { member_change_join(&now, alive, who, &change); }
+static void joins_at(uint32_t level, const member *who) { member_change_join(&now, alive, who, level, &change); }
+static void joins(const member *who) { joins_at(REPLICAS_LEVEL, who); }
 
 static void expect_refused(const char *part) {
         assert_int_equal(change.verdict, MEMBER_CHANGE_REFUSED);

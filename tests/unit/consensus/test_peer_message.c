@@ -443,7 +443,8 @@ static void test_headers(void **state) {
         }
         static const struct { size_t at; uint32_t value; rq_err want;
         } cases[] = {
-                { 8, 1, RQ_EVERSION },
+                { 8, 1, RQ_OK },
+                { 8, 2, RQ_EVERSION },
                 { 12, PEER_BODY_BYTES_MAX + 1, RQ_ETOOBIG },
                 { 16, PEER_PAYLOAD_BYTES_MAX + 1, RQ_ETOOBIG },
                 { 16, UINT32_MAX, RQ_ETOOBIG },
