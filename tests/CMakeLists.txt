@@ -56,7 +56,7 @@ target_link_libraries(rq_consensus_test PUBLIC rq_consensus_parts)
 add_library(rq_test_sigpipe OBJECT unit/consensus/sigpipe.c)
 rq_unit_tests(consensus consensus rq_consensus_test rq_test_certificates rq_test_sigpipe)
 foreach(name rq_clock_mono_us ipc_connector_link ipc_link_send peers_is_up peers_snapshot_connect
-             peers_snapshot_disconnect peers_send_snapshot_offer node_wake)
+             peers_snapshot_disconnect peers_send_snapshot_offer peers_send_snapshot_chunk peers_view_of node_wake)
   target_link_options(consensus_test_snapshot_out PRIVATE -Wl,--wrap=${name})
 endforeach()
 target_link_libraries(consensus_test_peers_replicas PRIVATE PkgConfig::ZSTD)

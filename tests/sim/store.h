@@ -11,7 +11,7 @@
 typedef struct world world;
 typedef struct sim_node sim_node;
 
-enum { STORE_REGISTERS = 4, STORE_OUT_MAX = 4, STORE_LEFT_OUT_MAX = 256, STORE_NAMED = 2 };
+enum { STORE_REGISTERS = 4, STORE_OUT_MAX = 8, STORE_LEFT_OUT_MAX = 256, STORE_NAMED = 2 };
 #define STORE_ODD_VALUE (UINT64_C(1) << 63) /* in a register: what this node alone has there */
 
 typedef struct store_state {

@@ -7,14 +7,21 @@
 #include "consensus.pb-c.h"
 #include "context/origin.h"
 #include "log/log_fields.h"
+#include "snapshot/snapshot_slots.h"
 
 enum {
         RETRY_US     = 2 * 1000 * 1000,
         PAUSE_S_MAX  = 60,               /* of what a member may ask for beyond that */
-        PATIENCE_US  = 60 * 1000 * 1000, /* without a word of the member, or of the store */
+        PATIENCE_US  = 60 * 1000 * 1000, /* without a word of the store, or of a member whose log is no longer held */
+        OUTAGE_US    = 30 * 60 * 1000 * 1000, /* without a word of a member */
         LOOK_US      = 500 * 1000,
-        OFFER_US     = 1000 * 1000,      /* without an answer to an offer: the offer or the answer was lost */
-        SILENCE_US   = 5 * 1000 * 1000,  /* likewise while the snapshot runs: it is offered again, and goes on */
+        OFFER_US     = 1000 * 1000,      /* without a reply to an offer: the offer or the reply was lost */
+        SILENCE_US   = 5 * 1000 * 1000,  /* likewise while the snapshot runs: another offer asks how far it has got */
+        SLOW_BYTE_US = 125,              /* 64 kbit/s: on an intact link, a chunk gets up to this much per byte */
+        PACKET_BYTES = 1400,
+        MEASURE_US   = 4 * 1000 * 1000,  /* the period in which a transfer's speed is measured */
+        SLOW_BYTES   = 4 * 1024 * 1024,  /* fewer in that period: it is slow */
+        WINDOW_BYTES_MIN = 2 * PEER_SNAPSHOT_DATA_MAX,
         BODY_BYTES   = 256,
 };
 
@@ -29,6 +36,9 @@ typedef enum send_phase {
 typedef struct outgoing {
         send_phase phase;
         raft_id to;
+        bool is_replica;
+        /* The store's number for it, and that of the first offer. An offer that follows chunks has a higher one, which
+         * tells its reply from the replies to those chunks. */
         uint64_t session;
         raft_index min_index;
         bool verified;         /* by the check that allowed it to begin */
@@ -36,12 +46,17 @@ typedef struct outgoing {
         peer_snapshot_offer offer;
         rq_buf membership, state;
         uint64_t offset;       /* the member has written everything up to here */
+        uint64_t next;         /* the chunks before it were sent */
+        uint64_t window_bytes; /* that may be sent beyond offset */
+        uint64_t measured_us, measured_offset; /* where the current period began */
+        bool is_slow;
 } outgoing;
 
 /* A member that has asked for a snapshot, or to which sending one has failed lately. */
 typedef struct wish {
         raft_id id;
         bool wanted;
+        bool is_slow;          /* its transfer lost its slot */
         raft_index min_index;
         uint64_t after_us;     /* no snapshot is sent before */
         /* The member has got a snapshot, and catches up with what came since. So large may the log
@@ -56,8 +71,9 @@ struct snapshot_sends {
 
         snapshot_source source;
         uint64_t session;
-        outgoing sends[SNAPSHOT_SENDS_MAX];
+        outgoing sends[SNAPSHOT_SLOTS];
         wish wishes[MEMBERSHIP_COUNT_MAX];
+        size_t wish_count;
         /* Of the log when the folder was opened. */
         log_configurations found;
         rq_buf found_members;      /* what those up to driver_members_known() came to; empty: what they say */
@@ -89,7 +105,7 @@ static void ask_read(struct snapshot_sends *s, const outgoing *x, uint64_t from)
         Rq__SnapshotRead body = RQ__SNAPSHOT_READ__INIT;
         body.session = x->session;
         body.from = from;
-        body.until = x->offset + PEER_SNAPSHOT_WINDOW_BYTES;
+        body.until = x->offset + x->window_bytes;
         body.released = x->offset;
         tell_store(s, IPC_SNAPSHOT_READ, packed, rq__snapshot_read__pack(&body, packed));
 }
@@ -103,36 +119,47 @@ static void ask_close(struct snapshot_sends *s, const outgoing *x) {
 
 /* --- the list --------------------------------------------------------------- */
 
-/* The place of the snapshot for this member; SNAPSHOT_SENDS_MAX: none is sent to it. */
+/* The place of the snapshot for this member; SNAPSHOT_SLOTS: none is sent to it. */
 static size_t place_of(const struct snapshot_sends *s, raft_id id) {
         size_t i = 0;
-        while (i < SNAPSHOT_SENDS_MAX && (s->sends[i].phase == SEND_FREE || s->sends[i].to != id))
+        while (i < SNAPSHOT_SLOTS && (s->sends[i].phase == SEND_FREE || s->sends[i].to != id))
                 i++;
         return i;
 }
 
 static outgoing *send_to(struct snapshot_sends *s, raft_id id) {
         const size_t place = place_of(s, id);
-        return place < SNAPSHOT_SENDS_MAX ? &s->sends[place] : NULL;
+        return place < SNAPSHOT_SLOTS ? &s->sends[place] : NULL;
 }
 
 static outgoing *send_of(struct snapshot_sends *s, uint64_t session) {
-        for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++)
+        for (size_t i = 0; i < SNAPSHOT_SLOTS; i++)
                 if (s->sends[i].phase != SEND_FREE && s->sends[i].session == session)
                         return &s->sends[i];
         return NULL;
 }
 
-static wish *wish_of(struct snapshot_sends *s, raft_id id) {
-        wish *spare = &s->wishes[0];
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+static const wish *find_wish(const struct snapshot_sends *s, raft_id id) {
+        static const wish none = {0};
+        for (size_t i = 0; i < s->wish_count; i++)
                 if (s->wishes[i].id == id)
                         return &s->wishes[i];
-                if (s->wishes[i].id == 0 || (spare->id != 0 && s->wishes[i].after_us < spare->after_us))
-                        spare = &s->wishes[i];
-        }
-        *spare = (wish) { .id = id };
-        return spare;
+        return &none;
+}
+
+/* Valid until the next step. If the list is full of nodes that have left, the last one gives way. */
+static wish *wish_of(struct snapshot_sends *s, raft_id id) {
+        for (size_t i = 0; i < s->wish_count; i++)
+                if (s->wishes[i].id == id)
+                        return &s->wishes[i];
+        s->wish_count += s->wish_count < MEMBERSHIP_COUNT_MAX;
+        s->wishes[s->wish_count - 1] = (wish) { .id = id };
+        return &s->wishes[s->wish_count - 1];
+}
+
+static bool is_replica(const struct snapshot_sends *s, raft_id id) {
+        const member *m = node_find_member(s->node, id);
+        return m != NULL && m->stays;
 }
 
 /* Ends the sending of a snapshot. retry: it is still needed, but not at once. */
@@ -162,18 +189,41 @@ static uint64_t held_bytes(const struct snapshot_sends *s, const outgoing *x) {
         return with_bytes > config->log_held_bytes ? with_bytes : config->log_held_bytes;
 }
 
-static void begin(struct snapshot_sends *s, raft_id to, raft_index min_index) {
-        outgoing *x = NULL;
-        for (size_t i = 0; i < SNAPSHOT_SENDS_MAX && x == NULL; i++)
-                if (s->sends[i].phase == SEND_FREE)
-                        x = &s->sends[i];
+/* A free slot for this member; NULL: it has to wait. */
+static outgoing *take_slot(struct snapshot_sends *s, const member *m, bool is_slow) {
+        snapshot_slot slots[SNAPSHOT_SLOTS];
+        for (size_t i = 0; i < SNAPSHOT_SLOTS; i++) {
+                const outgoing *x = &s->sends[i];
+                slots[i] = (snapshot_slot) { .is_used = x->phase != SEND_FREE, .is_replica = x->is_replica,
+                                             .is_slow = x->is_slow, .offset = x->offset };
+        }
+        const size_t chosen = snapshot_slots_choose(slots, m->stays, is_slow);
+        if (chosen == SNAPSHOT_SLOTS)
+                return NULL;
+        outgoing *x = &s->sends[chosen];
+        if (x->phase != SEND_FREE) {
+                rq_log_notice("The snapshot for node \"%s\" is postponed, because node \"%s\" needs its slot",
+                              node_member_name(s->node, x->to), m->node_id);
+                wish_of(s, x->to)->is_slow = x->is_slow;
+                end(s, x, true);
+        }
+        return x;
+}
+
+static void begin(struct snapshot_sends *s, const member *m) {
+        const raft_id to = membership_raft_id(&m->disk_uuid);
+        const wish w = *find_wish(s, to);
+        outgoing *x = take_slot(s, m, w.is_slow);
         if (x == NULL)
-                return; /* begun when another one is done */
+                return;
         wish_of(s, to)->held_bytes = 0;
         *x = (outgoing) { .phase = SEND_OPENING,
                           .to = to,
                           .session = ++s->session,
-                          .min_index = min_index,
+                          .min_index = w.min_index,
+                          .is_replica = m->stays,
+                          .is_slow = w.is_slow,
+                          .window_bytes = WINDOW_BYTES_MIN,
                           .verified = s->source == SOURCE_VERIFIED,
                           .heard_us = rq_clock_mono_us() };
         if (ask_open(s, x) < 0)
@@ -182,68 +232,104 @@ static void begin(struct snapshot_sends *s, raft_id to, raft_index min_index) {
 
 /* --- the step --------------------------------------------------------------- */
 
-static bool needs_one(const struct snapshot_sends *s, const wish *w, raft_id id) {
+bool snapshot_sends_is_needed(const struct snapshot_sends *s, raft_id id) {
         raft_progress_view p;
-        return raft_progress_of(node_raft(s->node), id, &p) && (p.state == RAFT_SNAPSHOT || w->wanted);
+        return raft_progress_of(node_raft(s->node), id, &p) && (p.state == RAFT_SNAPSHOT || find_wish(s, id)->wanted);
 }
 
 void snapshot_sends_set_source(struct snapshot_sends *s, snapshot_source source) { s->source = source; }
 
-bool snapshot_sends_is_needed(const struct snapshot_sends *s, raft_id id) {
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
-                if (s->wishes[i].id == id)
-                        return needs_one(s, &s->wishes[i], id);
-        return needs_one(s, &(wish) {0}, id);
+static void stop_running(struct snapshot_sends *s, outgoing *x) {
+        if (x->phase == SEND_RUNNING)
+                x->offer.session = ++s->session;
+        x->phase = SEND_CONNECTING;
 }
 
 static void send_offer(struct snapshot_sends *s, outgoing *x) {
         const rq_bytes pieces[] = { rq_buf_bytes(&x->membership), rq_buf_bytes(&x->state) };
+        stop_running(s, x);
+        x->phase = SEND_OFFERED; /* if it can't be sent, it is repeated like a lost one */
         x->offer.term = node_term(s->node);
         x->offered_us = rq_clock_mono_us();
-        if (peers_send_snapshot_offer(s->node->peers, &x->offer, pieces) >= 0)
-                x->phase = SEND_OFFERED;
+        (void) peers_send_snapshot_offer(s->node->peers, &x->offer, pieces);
 }
 
-/* Whether an answer of the member is overdue. The member answers on a connection of its own: when
- * that breaks its answers are lost, while the connection to it stays. An offer that is repeated is
- * answered with where to go on, or that the snapshot is done. */
-static bool is_silent(const outgoing *x, uint64_t now_us) {
+/* Whether a reply of the member is overdue. Replies come on another connection, which may break by itself. An offer
+ * that is repeated arrives after all chunks, so its reply says which of them are really missing. */
+static bool is_silent(const struct snapshot_sends *s, const outgoing *x, uint64_t now_us) {
         const uint64_t since_us = x->heard_us > x->offered_us ? x->heard_us : x->offered_us;
-        return (x->phase == SEND_OFFERED && now_us - x->offered_us > OFFER_US) ||
-               (x->phase == SEND_RUNNING && now_us - since_us > SILENCE_US);
+        raft_progress_view progress;
+        peers_view view;
+        if (x->phase < SEND_OFFERED || now_us - since_us <= OFFER_US ||
+            !raft_progress_of(node_raft(s->node), x->to, &progress))
+                return false;
+        uint64_t bytes = x->next > x->offset ? x->next - x->offset : x->membership.size + x->state.size;
+        if (bytes > PEER_SNAPSHOT_DATA_MAX)
+                bytes = PEER_SNAPSHOT_DATA_MAX;
+        /* No packet takes longer than a round trip, so a member on the local network gets no extra time. */
+        const uint64_t slowest_us = bytes * SLOW_BYTE_US, by_packets_us = bytes / PACKET_BYTES * progress.round_trip_us,
+                       transfer_us = by_packets_us < slowest_us ? by_packets_us : slowest_us;
+        const bool is_intact = peers_view_of(s->node->peers, x->to, &view) && view.up && view.since_us <= since_us;
+        return now_us - since_us > (x->phase == SEND_OFFERED ? OFFER_US : SILENCE_US) + 2 * progress.round_trip_us +
+                                           (is_intact ? transfer_us : 0);
+}
+
+static void set_window(outgoing *x, uint64_t bytes) {
+        x->window_bytes = bytes < WINDOW_BYTES_MIN             ? WINDOW_BYTES_MIN
+                          : bytes > PEER_SNAPSHOT_WINDOW_BYTES ? PEER_SNAPSHOT_WINDOW_BYTES
+                                                               : bytes;
+}
+
+/* Only what the link carries in one period is queued for it. Other frames may have to wait for that. */
+static void measure(outgoing *x, uint64_t now_us) {
+        if (x->phase == SEND_OPENING || now_us - x->measured_us < MEASURE_US)
+                return;
+        const uint64_t bytes = x->offset > x->measured_offset ? x->offset - x->measured_offset : 0;
+        x->is_slow = bytes < SLOW_BYTES;
+        set_window(x, bytes);
+        x->measured_us = now_us;
+        x->measured_offset = x->offset;
+}
+
+/* An outage is waited out as long as the log continues after the image. */
+static uint64_t patience_us(const struct snapshot_sends *s, const outgoing *x) {
+        const bool is_useful = x->offer.index >= raft_trail_of(node_raft(s->node))->base_index;
+        return x->phase != SEND_OPENING && is_useful ? OUTAGE_US : PATIENCE_US;
 }
 
 static void check_running(struct snapshot_sends *s, uint64_t now_us) {
-        for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++) {
+        for (size_t i = 0; i < SNAPSHOT_SLOTS; i++) {
                 outgoing *x = &s->sends[i];
                 if (x->phase == SEND_FREE)
                         continue;
-                if (!needs_one(s, wish_of(s, x->to), x->to))
+                x->is_replica = is_replica(s, x->to);
+                measure(x, now_us);
+                if (!snapshot_sends_is_needed(s, x->to))
                         end(s, x, false);
-                else if (now_us - x->heard_us > PATIENCE_US)
+                else if (now_us - x->heard_us > patience_us(s, x))
                         give_up(s, x,
                                 x->phase == SEND_OPENING ? "the store doesn't answer" : "the node doesn't answer");
-                else if (is_silent(x, now_us))
+                else if (is_silent(s, x, now_us))
                         send_offer(s, x);
         }
 }
 
 static void end_sends(struct snapshot_sends *s, bool retry) {
-        for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++)
+        for (size_t i = 0; i < SNAPSHOT_SLOTS; i++)
                 if (s->sends[i].phase != SEND_FREE)
                         end(s, &s->sends[i], retry);
 }
 
 static void end_all(struct snapshot_sends *s) {
         end_sends(s, false);
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
+        for (size_t i = 0; i < s->wish_count; i++)
                 s->wishes[i].held_bytes = 0;
 }
 
 /* Stops holding the log for a member that needs nothing any more that could be dropped, or that
  * doesn't come nearer. */
 static void check_catching_up(struct snapshot_sends *s, uint64_t now_us) {
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+        for (size_t i = 0; i < s->wish_count; i++) {
                 wish *w = &s->wishes[i];
                 raft_progress_view p;
                 if (w->held_bytes == 0)
@@ -254,22 +340,24 @@ static void check_catching_up(struct snapshot_sends *s, uint64_t now_us) {
                 } else if (p.match > w->match) {
                         w->match = p.match;
                         w->moved_us = now_us;
-                } else if (now_us - w->moved_us > PATIENCE_US) {
+                } else if (now_us - w->moved_us > OUTAGE_US) {
                         w->held_bytes = 0;
                 }
         }
 }
 
-/* Forgets the wishes of nodes that aren't members any more, and times that are over: nobody needs
- * to look again for them. */
+/* Forgets the wishes of nodes that aren't members any more, and those that say nothing any more. */
 static void forget_wishes(struct snapshot_sends *s, uint64_t now_us) {
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+        size_t kept = 0;
+        for (size_t i = 0; i < s->wish_count; i++) {
                 wish *w = &s->wishes[i];
                 if (w->after_us <= now_us)
                         w->after_us = 0;
-                if (w->wanted && node_find_member(s->node, w->id) == NULL)
-                        *w = (wish) {0};
+                if (node_find_member(s->node, w->id) != NULL &&
+                    (w->after_us != 0 || w->held_bytes != 0 || snapshot_sends_is_needed(s, w->id)))
+                        s->wishes[kept++] = *w;
         }
+        s->wish_count = kept;
 }
 
 /* Whether this leader may send its database. One that isn't that of a majority heals nobody: a
@@ -296,39 +384,35 @@ static void step(void *arg) {
                           s->source != SOURCE_WITHHELD;
         for (uint32_t i = 0; able && !node_is_stopping(s->node) && m != NULL && i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                wish *w;
-                raft_progress_view p;
-                if (id == s->node->raft_id || m->members[i].witness || send_to(s, id) != NULL ||
-                    !raft_progress_of(node_raft(s->node), id, &p))
-                        continue;
-                w = wish_of(s, id);
-                if (needs_one(s, w, id) && now_us >= w->after_us && peers_is_up(s->node->peers, id))
-                        begin(s, id, w->min_index);
+                if (!m->members[i].witness && snapshot_sends_is_needed(s, id) && send_to(s, id) == NULL &&
+                    now_us >= find_wish(s, id)->after_us && peers_is_up(s->node->peers, id))
+                        begin(s, &m->members[i]);
         }
 }
 
 static uint64_t next_deadline_us(const void *arg) {
         const struct snapshot_sends *s = arg;
         bool busy = false;
-        for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++)
+        for (size_t i = 0; i < SNAPSHOT_SLOTS; i++)
                 busy |= s->sends[i].phase != SEND_FREE;
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
+        for (size_t i = 0; i < s->wish_count; i++)
                 busy |= s->wishes[i].wanted || s->wishes[i].after_us > 0 || s->wishes[i].held_bytes > 0;
         return busy && node_leads(s->node) ? rq_clock_mono_us() + LOOK_US : UINT64_MAX;
 }
 
-raft_index snapshot_sends_held(const struct snapshot_sends *s, uint64_t log_bytes) {
+raft_index snapshot_sends_held(const struct snapshot_sends *s, uint64_t log_bytes, bool for_replicas) {
         raft_index held = UINT64_MAX;
-        for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++) {
+        for (size_t i = 0; i < SNAPSHOT_SLOTS; i++) {
                 const outgoing *x = &s->sends[i];
-                if (x->phase > SEND_OPENING && x->offer.index < held && log_bytes < held_bytes(s, x))
+                if (x->phase > SEND_OPENING && x->offer.index < held && log_bytes < held_bytes(s, x) &&
+                    (for_replicas || !x->is_replica))
                         held = x->offer.index;
         }
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+        for (size_t i = 0; i < s->wish_count; i++) {
                 const wish *w = &s->wishes[i];
                 raft_progress_view p;
                 if (log_bytes < w->held_bytes && raft_progress_of(node_raft(s->node), w->id, &p) &&
-                    p.match < held)
+                    p.match < held && (for_replicas || !is_replica(s, w->id)))
                         held = p.match;
         }
         return held;
@@ -390,7 +474,7 @@ static rq_err take_head(struct snapshot_sends *s, outgoing *x, const Rq__Snapsho
                 .origin = origin_of_copy(s->node),
         };
         memcpy(x->offer.disk_id.bytes, head->id->disk_id.data, RQ_UUID_BYTES);
-        x->heard_us = rq_clock_mono_us();
+        x->heard_us = x->measured_us = rq_clock_mono_us();
         raft_index min_index = 0;
         rq_err r = add_membership(s, x, x->offer.index, &min_index);
         if (r == RQ_EAGAIN) {
@@ -428,11 +512,12 @@ rq_err snapshot_sends_on_chunk(struct snapshot_sends *s, const ipc_frame *frame)
         if (m == NULL)
                 return RQ_EPROTO;
         outgoing *x = send_of(s, m->session);
-        if (x != NULL && x->phase == SEND_RUNNING) {
+        /* The store may have made some before it was told where to continue. */
+        if (x != NULL && x->phase == SEND_RUNNING && m->offset == x->next) {
                 const peer_snapshot_chunk chunk = {
                         .from = s->node->raft_id,
                         .to = x->to,
-                        .session = x->session,
+                        .session = x->offer.session,
                         .offset = m->offset,
                         .raw_bytes = m->raw_bytes,
                         .crc = m->crc,
@@ -441,6 +526,7 @@ rq_err snapshot_sends_on_chunk(struct snapshot_sends *s, const ipc_frame *frame)
                 /* A chunk is lost with its connection. Another offer follows when there is a new
                  * one. */
                 (void) peers_send_snapshot_chunk(s->node->peers, &chunk, frame->payload);
+                x->next += m->raw_bytes;
         }
         rq__snapshot_chunk__free_unpacked(m, NULL);
         return RQ_OK;
@@ -465,9 +551,24 @@ void snapshot_sends_on_link(struct snapshot_sends *s, raft_id id, bool up) {
         outgoing *x = send_to(s, id);
         if (x == NULL || x->phase == SEND_OPENING)
                 return;
-        x->phase = SEND_CONNECTING;
+        stop_running(s, x);
         if (up)
                 send_offer(s, x);
+}
+
+static void take_progress(struct snapshot_sends *s, outgoing *x, const peer_snapshot_reply *reply) {
+        if (x->phase == SEND_OFFERED && reply->session == x->offer.session) {
+                x->phase = SEND_RUNNING;
+                x->offset = reply->offset;
+                x->next = reply->next;
+                ask_read(s, x, x->next);
+        } else if (reply->offset >= x->offset) {
+                if (!x->is_slow)
+                        set_window(x, x->window_bytes + reply->offset - x->offset);
+                x->offset = reply->offset;
+                if (x->phase == SEND_RUNNING)
+                        ask_read(s, x, UINT64_MAX);
+        }
 }
 
 void snapshot_sends_on_reply(struct snapshot_sends *s, const peer_snapshot_reply *reply) {
@@ -477,25 +578,20 @@ void snapshot_sends_on_reply(struct snapshot_sends *s, const peer_snapshot_reply
                 node_wake(s->node);
                 return;
         }
-        outgoing *x = send_of(s, reply->session);
-        if (x == NULL || x->to != reply->from || x->phase < SEND_OFFERED)
+        outgoing *x = send_to(s, reply->from);
+        if (x == NULL || x->phase < SEND_OFFERED || reply->session < x->session || reply->session > x->offer.session)
                 return;
         x->heard_us = rq_clock_mono_us();
-        const bool first = x->phase == SEND_OFFERED;
         wish *w = wish_of(s, x->to);
         switch (reply->phase) {
         case PEER_SNAPSHOT_STAGING:
-                if (reply->offset < x->offset && !first)
-                        return; /* an older answer */
-                x->phase = SEND_RUNNING;
-                x->offset = reply->offset;
-                ask_read(s, x, first ? reply->next : UINT64_MAX);
+                take_progress(s, x, reply);
                 break;
         case PEER_SNAPSHOT_DONE:
                 rq_log_notice("Node \"%s\" has the snapshot of index %" PRIu64, node_member_name(s->node, x->to),
                               reply->index);
                 driver_snapshot_done(s->node->driver, x->to, reply->index);
-                w->wanted = false;
+                w->wanted = w->is_slow = false;
                 w->held_bytes = held_bytes(s, x);
                 w->match = 0;
                 w->moved_us = x->heard_us;
@@ -528,7 +624,7 @@ void snapshot_sends_on_wanted(struct snapshot_sends *s, const peer_snapshot_want
 
 bool snapshot_sends_view(const struct snapshot_sends *s, raft_id id, uint64_t *ret_offset, uint64_t *ret_bytes) {
         const size_t place = place_of(s, id);
-        if (place == SNAPSHOT_SENDS_MAX)
+        if (place == SNAPSHOT_SLOTS)
                 return false;
         *ret_offset = s->sends[place].offset;
         *ret_bytes = s->sends[place].offer.bytes;
@@ -557,7 +653,7 @@ rq_err snapshot_sends_init(struct snapshot_sends *s, node_context *node) {
 static void release(void *arg) {
         struct snapshot_sends *s = arg;
         snapshot_sends_close(s);
-        for (size_t i = 0; i < SNAPSHOT_SENDS_MAX; i++) {
+        for (size_t i = 0; i < SNAPSHOT_SLOTS; i++) {
                 rq_buf_done(&s->sends[i].membership);
                 rq_buf_done(&s->sends[i].state);
         }

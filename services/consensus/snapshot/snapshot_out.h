@@ -13,8 +13,6 @@ struct snapshot_sends;
 extern const part snapshot_sends_part;
 rq_err snapshot_sends_init(struct snapshot_sends *s, node_context *node);
 
-enum { SNAPSHOT_SENDS_MAX = 2 };
-
 /* The directory is opened, or closed. take_found: the configurations that the log has. take_members:
  * what those up to driver_members_known() came to; empty: what they say. */
 void snapshot_sends_open(struct snapshot_sends *s, log_configurations *take_found, rq_buf *take_members);
@@ -34,8 +32,8 @@ bool snapshot_sends_is_needed(const struct snapshot_sends *s, raft_id id);
 
 /* Entries after this index are kept for members that are getting a snapshot, or have one and catch
  * up with what came since. That holds as long as the log (log_bytes on disk) isn't too long for it.
- * UINT64_MAX: none are kept. */
-raft_index snapshot_sends_held(const struct snapshot_sends *s, uint64_t log_bytes);
+ * for_replicas: read replicas count too. UINT64_MAX: none are kept. */
+raft_index snapshot_sends_held(const struct snapshot_sends *s, uint64_t log_bytes, bool for_replicas);
 
 /* Frames of this node's own store, and the news that it is gone. Errors: RQ_EPROTO: close the link. */
 rq_err snapshot_sends_on_head(struct snapshot_sends *s, const ipc_frame *frame);

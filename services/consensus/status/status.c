@@ -666,7 +666,7 @@ static json_t *erasure_object(const struct status *st, const json_t *members) {
         }
         const struct { const char *cause; bool holds; } others[] = {
                 { "upgrade", driver_feature_level(st->node->driver) < CATALOG_RULES_0_6 },
-                { "snapshot", snapshot_sends_held(st->snapshot_sends, 0) != UINT64_MAX },
+                { "snapshot", snapshot_sends_held(st->snapshot_sends, 0, true) != UINT64_MAX },
                 { "disk_full", storage_is_full(st->storage) },
                 { "blocked_database", st->node->store.blocked || st->node->store.damaged },
                 { "continuous_backup", shipping_held(st->shipping) != UINT64_MAX },

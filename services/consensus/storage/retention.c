@@ -35,10 +35,12 @@ static raft_index checkpointed(const struct retention *t) {
         return checkpoint < appliable || storage_is_full(t->storage) ? checkpoint : appliable;
 }
 
-/* The index up to which neither the store, nor a snapshot under way, nor the continuous backup needs the log. */
-static uint64_t released_here(const struct retention *t, raft_index shipped) {
+/* The index up to which neither the store, nor a snapshot under way, nor the continuous backup needs the log. A read
+ * replica's snapshot may take hours, so it doesn't count on a full disk, or if the log has to go at once. */
+static uint64_t released_here(const struct retention *t, raft_index shipped, bool at_once) {
         const raft_index checkpoint = checkpointed(t),
-                         held = snapshot_sends_held(t->snapshot_sends, log_catalog_bytes(storage_catalog(t->storage))),
+                         held = snapshot_sends_held(t->snapshot_sends, log_catalog_bytes(storage_catalog(t->storage)),
+                                                    !at_once && !storage_is_full(t->storage)),
                          least = held < checkpoint ? held : checkpoint;
         return shipped < least ? shipped : least;
 }
@@ -48,7 +50,7 @@ static uint64_t released_here(const struct retention *t, raft_index shipped) {
  * full one: a member that needs older entries gets a snapshot, and the leader keeps what comes after
  * that. */
 static uint64_t released_index(const struct retention *t, raft_index shipped) {
-        const uint64_t released = released_here(t, shipped);
+        const uint64_t released = released_here(t, shipped, false);
         const membership *m = node_members(t->node);
         if (m == NULL || m->count < 2)
                 return released;
@@ -72,7 +74,7 @@ static size_t droppable(const log_catalog *catalog, uint64_t released) {
 static raft_index released_for_purge(const struct retention *t, raft_index shipped, bool at_once) {
         const membership *m = node_members(t->node);
         const raft_index appliable = raft_appliable_of(node_raft(t->node)),
-                         here = t->node->o.config.witness ? UINT64_MAX : released_here(t, shipped),
+                         here = t->node->o.config.witness ? UINT64_MAX : released_here(t, shipped, at_once),
                          others = t->node->o.config.witness                ? t->log_release->heard
                                   : at_once || (m != NULL && m->count < 2) ? UINT64_MAX
                                                                            : log_release_index(t->log_release),

@@ -7,7 +7,7 @@
 #include "ipc/ipc_link.h"
 #include "state/store.h"
 
-enum { SNAPSHOTS_OUT_MAX = 4 };
+enum { SNAPSHOTS_OUT_MAX = 8 }; /* six for other nodes (SNAPSHOT_SLOTS of consensus), the rest for rq-backup */
 
 /* Errors: RQ_ENOMEM. */
 rq_err snapshots_new(store *s, snapshots **ret_snapshots);

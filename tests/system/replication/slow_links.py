@@ -2,6 +2,7 @@
 """Read replicas behind long, thin and broken links (slow_link.py)."""
 
 import base64
+import contextlib
 import json
 import os
 import re
@@ -11,6 +12,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import Refused, ask, execute, led, query, state_of, wait_for
+from replication.snapshots import SMALL, first_index
 from slow_link import SlowLink
 
 LONG = 90.0
@@ -138,9 +140,67 @@ def a_metered_replica_stays_a_healthy_member(c):
         wait_rows(replica, 3)
 
 
+SENDING = 'Sending a snapshot to node "%s"'
+
+
+def leader_without_its_first_entries(c, megabytes):
+    leader = leader_with_table(c, *SMALL)
+    execute(leader, "CREATE TABLE big(v)", "CREATE TABLE filler(v)", *["INSERT INTO big VALUES(randomblob(1000000))"] * megabytes)
+
+    def has_dropped():
+        execute(leader, ["REPLACE INTO filler(rowid, v) VALUES(1, ?)", "x" * 300_000])
+        return first_index(leader) > 1
+    wait_for("the log is compacted", LONG, has_dropped)
+    return leader
+
+
+def thin_replicas_block_no_other_snapshot(c):
+    leader = leader_without_its_first_entries(c, 12)
+    with contextlib.ExitStack() as stack:
+        links = [stack.enter_context(SlowLink(bytes_per_s=32_000)) for _ in range(4)]       # six minutes for a copy
+        for i, link in enumerate(links):
+            link.replica(c, "thin%d" % i, [leader])
+        wait_for("all are copying", LONG, lambda: all(link.carried > 50_000 for link in links))
+        for name, flags in (("near", ["-raft-non-voter"]), ("voter", [])):
+            wait_rows(c.node(name, "-join", leader.raft_address(), *flags), 0)
+        c.check(leader.log().count("is postponed") == 1, "only one thin replica lost its slot")
+
+
+def a_snapshot_continues_after_a_long_outage(c):
+    leader = leader_without_its_first_entries(c, 4)
+    with SlowLink(round_trip_ms=100, bytes_per_s=4 * THIN) as link:
+        replica = link.replica(c, "r1", [leader])
+        rows = 0
+        for carried, seconds in ((1_000_000, 2), (2_500_000, c.args.outage)):
+            wait_for("the copy is under way", LONG, lambda carried=carried: link.carried > carried)
+            link.cut()
+            for _ in range(2 * seconds):
+                execute(leader, random_row(4))
+                rows += 1
+                time.sleep(0.5)
+            link.heal(new_address=True)
+        wait_rows(replica, rows)
+        c.check(leader.log().count(SENDING % "r1") == 1, "one snapshot was enough")
+        c.check(link.carried < 6_500_000, "4 MB and two outages cost %d bytes" % link.carried)
+
+
+def a_snapshot_crosses_a_very_thin_link_once(c):
+    leader = leader_without_its_first_entries(c, 2)
+    with SlowLink(round_trip_ms=600, bytes_per_s=32_000) as link:       # a chunk takes 8 s
+        replica = link.replica(c, "r1", [leader])
+        wait_for("the first chunk", LONG, lambda: link.carried > 330_000)
+        link.bytes_per_s = 0
+        wait_rows(replica, 0)
+        c.check(link.carried < 2_400_000, "2 MB cost %d bytes" % link.carried)
+        c.check(replica.log().count("Receiving a snapshot") <= 2, "the offer was repeated")
+
+
 TESTS = [a_replica_catches_up_after_outages, a_large_write_crosses_a_thin_link_once, a_large_forward_adds_no_barriers,
          a_strict_read_never_misses_an_old_write, a_strict_read_needs_no_leader_within_its_bound, a_distant_replica_serves_every_request,
-         a_metered_replica_stays_a_healthy_member]
+         a_metered_replica_stays_a_healthy_member, thin_replicas_block_no_other_snapshot, a_snapshot_continues_after_a_long_outage,
+         a_snapshot_crosses_a_very_thin_link_once]
 
 if __name__ == "__main__":
-    sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
+    parser = cases.arguments(__doc__)
+    parser.add_argument("--outage", type=int, default=5, help="seconds of the longest outage during a snapshot")
+    sys.exit(cases.main(TESTS, cases.Case, parser.parse_args()))

@@ -4,6 +4,7 @@
 
 #include "consensus.pb-c.h"
 #include "snapshot/snapshot_out.h"
+#include "snapshot/snapshot_slots.h"
 
 enum { NODES = 3, RETRY_US = 3 * 1000 * 1000 };
 
@@ -14,7 +15,8 @@ typedef struct sender {
         node_context c;
         struct snapshot_sends *sends;
         log_configurations configurations; /* all that the test has proposed */
-        uint32_t open_count, close_count, offer_count;
+        uint32_t open_count, close_count, offer_count, chunk_count;
+        uint64_t read_from;
         uint64_t session;
         raft_index min_index;
         peer_snapshot_offer offer;
@@ -30,6 +32,8 @@ bool __wrap_peers_is_up(const peers *p, raft_id to);
 rq_err __wrap_peers_snapshot_connect(peers *p, raft_id to);
 void __wrap_peers_snapshot_disconnect(peers *p, raft_id to);
 rq_err __wrap_peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *offer, const rq_bytes pieces[static 2]);
+rq_err __wrap_peers_send_snapshot_chunk(peers *p, const peer_snapshot_chunk *chunk, rq_bytes data);
+bool __wrap_peers_view_of(const peers *p, raft_id id, peers_view *ret_view);
 void __wrap_node_wake(node_context *c);
 
 uint64_t __wrap_rq_clock_mono_us(void) { return now_us; }
@@ -41,6 +45,12 @@ rq_err __wrap_ipc_link_send(ipc_link *link, ipc_type type, uint64_t request_id, 
         (void) request_id;
         (void) payload;
         s->close_count += type == IPC_SNAPSHOT_CLOSE;
+        if (type == IPC_SNAPSHOT_READ) {
+                Rq__SnapshotRead *read = rq__snapshot_read__unpack(NULL, body.size, body.data);
+                assert_non_null(read);
+                s->read_from = read->from;
+                rq__snapshot_read__free_unpacked(read, NULL);
+        }
         if (type != IPC_SNAPSHOT_OPEN)
                 return RQ_OK;
         Rq__SnapshotOpen *open = rq__snapshot_open__unpack(NULL, body.size, body.data);
@@ -63,6 +73,19 @@ rq_err __wrap_peers_send_snapshot_offer(peers *p, const peer_snapshot_offer *off
         s->offer_count++;
         s->offer = *offer;
         return membership_decode(pieces[0], &s->offered);
+}
+
+rq_err __wrap_peers_send_snapshot_chunk(peers *p, const peer_snapshot_chunk *chunk, rq_bytes data) {
+        sender *s = (sender *) (void *) p;
+        (void) data;
+        assert_int_equal(chunk->session, s->offer.session);
+        s->chunk_count++;
+        return RQ_OK;
+}
+
+bool __wrap_peers_view_of(const peers *p, raft_id id, peers_view *ret_view) {
+        *ret_view = (peers_view) { .id = id, .up = __wrap_peers_is_up(p, id) };
+        return true;
 }
 
 void __wrap_node_wake(node_context *c) { (void) c; }
@@ -204,6 +227,97 @@ static void a_database_that_differs_or_is_damaged_is_not_sent(void **state) {
         check_offer(s, index, index, "first:4002");
 }
 
+static void store_has_chunk(sender *s, uint64_t number) {
+        uint8_t packed[128];
+        Rq__SnapshotChunk chunk = RQ__SNAPSHOT_CHUNK__INIT;
+        chunk.session = s->session;
+        chunk.offset = number * PEER_SNAPSHOT_DATA_MAX;
+        chunk.raw_bytes = PEER_SNAPSHOT_DATA_MAX;
+        const ipc_frame frame = { .type = IPC_SNAPSHOT_CHUNK,
+                                  .body = rq_bytes_of(packed, rq__snapshot_chunk__pack(&chunk, packed)) };
+        assert_int_equal(snapshot_sends_on_chunk(s->sends, &frame), RQ_OK);
+}
+
+static void follower_has(sender *s, uint64_t session, uint64_t chunks) {
+        const uint64_t offset = chunks * PEER_SNAPSHOT_DATA_MAX;
+        snapshot_sends_on_reply(s->sends, &(peer_snapshot_reply) { .from = s->follower, .session = session,
+                                                                   .offset = offset, .next = offset });
+}
+
+static void seconds_pass(sender *s, uint64_t seconds) {
+        now_us += seconds * 1000000;
+        snapshot_sends_part.step(s->sends);
+}
+
+static raft_index two_chunks_are_sent(sender *s) {
+        const raft_index index = move_first_member(s, "first:4002");
+        start_with_store_at(s, index);
+        follower_asks(s);
+        store_has_image_at(s, index);
+        follower_has(s, s->offer.session, 0);
+        store_has_chunk(s, 0);
+        store_has_chunk(s, 1);
+        return index;
+}
+
+static void slow_chunks_are_sent_once(void **state) {
+        sender *s = *state;
+        (void) two_chunks_are_sent(s);
+        const uint64_t first = s->offer.session;
+        seconds_pass(s, 4);
+        assert_int_equal(s->offer_count, 1);
+        seconds_pass(s, 30);
+        assert_int_equal(s->offer_count, 2);
+        follower_has(s, first, 1); /* the second chunk and the offer are still on their way */
+        store_has_chunk(s, 1);
+        assert_int_equal(s->chunk_count, 2);
+        follower_has(s, s->offer.session, 2);
+        assert_int_equal(s->read_from, 2 * PEER_SNAPSHOT_DATA_MAX);
+        store_has_chunk(s, 1);
+        store_has_chunk(s, 2);
+        assert_int_equal(s->chunk_count, 3);
+}
+
+static void a_transfer_outlasts_an_outage_but_not_for_ever(void **state) {
+        sender *s = *state;
+        const raft_index index = two_chunks_are_sent(s);
+        s->c.o.config.log_held_bytes = 1000;
+        snapshot_sends_on_link(s->sends, s->follower, false);
+        seconds_pass(s, 20 * 60);
+        assert_int_equal(snapshot_sends_held(s->sends, 999, true), index);
+        assert_int_equal(snapshot_sends_held(s->sends, 1000, true), UINT64_MAX);
+        snapshot_sends_on_link(s->sends, s->follower, true);
+        follower_has(s, s->offer.session, 1);
+        assert_true(s->open_count == 1 && s->close_count == 0 && s->read_from == PEER_SNAPSHOT_DATA_MAX);
+
+        snapshot_sends_on_link(s->sends, s->follower, false);
+        seconds_pass(s, 31 * 60);
+        assert_int_equal(s->close_count, 1);
+        assert_int_equal(snapshot_sends_held(s->sends, 0, true), UINT64_MAX);
+}
+
+/* One letter for each slot: v is a voter, r a replica, s a slow replica. Earlier ones have come further. */
+static size_t slot_for(char who, const char *used) {
+        snapshot_slot slots[SNAPSHOT_SLOTS] = {0};
+        for (size_t i = 0; used[i] != '\0'; i++)
+                slots[i] = (snapshot_slot) { .is_used = true, .is_replica = used[i] != 'v', .is_slow = used[i] == 's',
+                                             .offset = 100 - i };
+        return snapshot_slots_choose(slots, who != 'v', who == 's');
+}
+
+static void slow_replicas_block_neither_voters_nor_fast_replicas(void **state) {
+        (void) state;
+        assert_in_range(slot_for('v', "ssss"), 4, 5);
+        assert_int_equal(slot_for('v', "srssvv"), 3);
+        assert_int_equal(slot_for('v', "vvvvvv"), SNAPSHOT_SLOTS);
+        assert_in_range(slot_for('r', "sss"), 3, 5);
+        assert_int_equal(slot_for('r', "ssss"), 3);
+        assert_int_equal(slot_for('r', "sssr"), SNAPSHOT_SLOTS);
+        assert_in_range(slot_for('s', "ssv"), 3, 5);
+        assert_int_equal(slot_for('s', "sss"), SNAPSHOT_SLOTS);
+        assert_int_equal(slot_for('s', "ssss"), SNAPSHOT_SLOTS);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(an_image_from_before_the_start_has_the_members_of_its_index, set_up,
@@ -211,6 +325,9 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(the_members_of_the_start_are_not_taken_for_later_images, set_up,
                                                 tear_down),
                 cmocka_unit_test_setup_teardown(a_database_that_differs_or_is_damaged_is_not_sent, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(slow_chunks_are_sent_once, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(a_transfer_outlasts_an_outage_but_not_for_ever, set_up, tear_down),
+                cmocka_unit_test(slow_replicas_block_neither_voters_nor_fast_replicas),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
