@@ -25,6 +25,7 @@ enum {
         KEPT_LOCK_LEVEL        = 7, /* gateways say when a write waits, so a node may keep the write lock unused */
         SHORT_TOKENS_LEVEL     = 7, /* all gateways accept tokens of the short form (gateway/auth/token_text.h) */
         OPERATOR_LEVEL         = 7, /* a database can be restored in place, and gateways report usage to each other */
+        DETOUR_LEVEL           = 8, /* the leader passes on messages between the gateways of read replicas */
         QUEUED_LOCK_LEVEL      = 8, /* a request for the write lock waits for as long as the coordinator probes */
         REPLICAS_LEVEL         = 8, /* read replicas call only voters, and nobody calls them; there may be over 31 */
 

@@ -6,6 +6,13 @@
 
 enum { RECEIPTS_MAX = 256 };
 
+/* A message on a detour has a header: u8 kind, which no gateway uses as a type, and u64 member. */
+enum {
+        DETOUR_TO           = 240, /* to the leader; member 0: for all other read replicas */
+        DETOUR_FROM         = 241, /* from the leader */
+        DETOUR_HEADER_BYTES = 9,
+};
+
 /* The reply to a message for the voters. The gateway grants no lock without it, so it is delayed until the earlier
  * writes of replicas are committed. */
 typedef struct receipt {
@@ -53,10 +60,46 @@ static bool tell_gateway(const node_context *node, raft_id from, rq_bytes word) 
         return say_to_gateway(node, &body, word);
 }
 
+static bool takes_detour(const node_context *node, raft_id to) {
+        return to != node->raft_id && driver_feature_level(node->driver) >= DETOUR_LEVEL &&
+               node_lacks_vote(node, node->raft_id) && node_lacks_vote(node, to) && !peers_is_up(node->peers, to);
+}
+
+static bool send_detour(const node_context *node, raft_id via, uint8_t kind, raft_id id, rq_bytes word) {
+        uint8_t message[PEER_TURN_WORD_MAX];
+        if (word.size == 0 || word.size > sizeof message - DETOUR_HEADER_BYTES)
+                return false;
+        message[0] = kind;
+        rq_put_u64(message + 1, id);
+        memcpy(message + DETOUR_HEADER_BYTES, word.data, word.size);
+        return peers_send_turn(node->peers, via, rq_bytes_of(message, DETOUR_HEADER_BYTES + word.size)) >= 0;
+}
+
+/* False: the message is on no detour. */
+static bool take_detour(const node_context *node, raft_id from, rq_bytes message) {
+        if (message.size <= DETOUR_HEADER_BYTES || (message.data[0] != DETOUR_TO && message.data[0] != DETOUR_FROM))
+                return false;
+        const raft_id id = rq_get_u64(message.data + 1);
+        const rq_bytes word = rq_bytes_of(message.data + DETOUR_HEADER_BYTES, message.size - DETOUR_HEADER_BYTES);
+        const membership *m = message.data[0] == DETOUR_TO && node_leads(node) ? node_members(node) : NULL;
+        for (uint32_t i = 0; m != NULL && i < m->count; i++) {
+                const raft_id to = membership_raft_id(&m->members[i].disk_uuid);
+                if (!m->members[i].voter && to != from && (id == 0 || id == to))
+                        (void) send_detour(node, to, DETOUR_FROM, from, word);
+        }
+        if (message.data[0] == DETOUR_FROM && from == node_leader(node) && node_lacks_vote(node, id))
+                (void) tell_gateway(node, id, word);
+        return true;
+}
+
 /* Counts in *ret_counts whether the member is told. */
 static void tell(const node_context *node, raft_id to, rq_bytes word, Rq__Turn *ret_counts) {
         if (to == node->raft_id) {
                 ret_counts->told += tell_gateway(node, to, word);
+                return;
+        }
+        if (takes_detour(node, to)) {
+                ret_counts->told += send_detour(node, node_leader(node), DETOUR_TO, to, word);
                 return;
         }
         const rq_err r = peers_send_turn(node->peers, to, word);
@@ -68,13 +111,18 @@ typedef enum audience { ALL_MEMBERS, OTHER_MEMBERS, VOTERS } audience;
 
 static void tell_all(const node_context *node, audience whom, rq_bytes word, Rq__Turn *ret_counts) {
         const membership *m = node_members(node);
+        bool needs_detour = false;
         for (uint32_t i = 0; m != NULL && i < m->count; i++) {
                 if (whom == VOTERS && !m->members[i].voter && !m->members[i].outgoing)
                         continue;
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (whom != OTHER_MEMBERS || id != node->raft_id)
+                if (!m->members[i].voter && takes_detour(node, id))
+                        needs_detour = true;
+                else if (whom != OTHER_MEMBERS || id != node->raft_id)
                         tell(node, id, word, ret_counts);
         }
+        if (needs_detour)
+                (void) send_detour(node, node_leader(node), DETOUR_TO, 0, word);
 }
 
 /* False: the reply can be sent now. */
@@ -122,7 +170,7 @@ void relay_gateway_gone(struct relay *r) {
 }
 
 void relay_on_peer(struct relay *r, raft_id from, rq_bytes word) {
-        if (!tell_gateway(r->node, from, word) && word.size > 0)
+        if (!take_detour(r->node, from, word) && !tell_gateway(r->node, from, word) && word.size > 0)
                 (void) peers_send_turn(r->node->peers, from, (rq_bytes) {0});
 }
 

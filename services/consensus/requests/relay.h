@@ -1,5 +1,6 @@
 /* Passes on, unread, what the gateways of all nodes say to each other: who holds the write lock
- * (services/gateway/cluster/lock_messages.h). The envelope of a message to the voters also operates lock_gate.h. */
+ * (services/gateway/cluster/lock_messages.h). The envelope of a message to the voters also operates lock_gate.h.
+ * Read replicas have no connection with each other, so their messages take a detour through the leader. */
 #ifndef RQ_CONSENSUS_RELAY_H
 #define RQ_CONSENSUS_RELAY_H
 

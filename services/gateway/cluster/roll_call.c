@@ -14,7 +14,7 @@
  * USAGE_REPLY:  16 u64 that first database   24 u64 hash of the node id   32 u64 the next one to ask for; 0: none
  *               40 u64 start of the gateway   48 rows */
 enum { ROLL_CALL = 10, ROLL_REPLY = 11, USAGE_CALL = 16, USAGE_REPLY = 17 };
-enum { USAGE_HEAD_BYTES = 48 };
+enum { USAGE_HEAD_BYTES = 48, DETOUR_BYTES = 16 /* that consensus may add */ };
 enum { MESSAGE_BYTES = 32, ADDRESS_BYTES_MAX = 64, PAUSE_FIRST_US = 2000, PAUSE_MAX_US = 200000 };
 
 /* Consensus acknowledges under this id. 0 and small numbers belong to the write lock. */
@@ -145,7 +145,7 @@ static void reply(gateway *gw, uint64_t member, const uint8_t *question) {
 }
 
 static void reply_usage(gateway *gw, uint64_t member, const uint8_t *question) {
-        uint8_t message[ROLL_MESSAGE_BYTES_MAX] = { USAGE_REPLY };
+        uint8_t message[ROLL_MESSAGE_BYTES_MAX - DETOUR_BYTES] = { USAGE_REPLY };
         uint64_t next = rq_get_u64(question + 16);
         const size_t size = usage_write_rows(&gw->usage, &next, rq_get_u64(question + 24), message + USAGE_HEAD_BYTES,
                                              sizeof message - USAGE_HEAD_BYTES);

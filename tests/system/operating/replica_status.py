@@ -90,6 +90,14 @@ def a_quiet_metered_replica_is_not_offline(c):
     c.stays("it is current", 13, lambda: states(c, leader)["r1"] == "current" and not alarms(leader))
 
 
+def a_replica_asks_the_other_replicas(c):
+    leader = leader_with_table(c)
+    asked, _, gone = [replica_of(c, leader, name) for name in ("r1", "r2", "r3")]
+    gone.stop()
+    wait_for("the usage of all that run", LONG, lambda: document(ask(asked, "GET", "/usage"))["missing"] == ["r3"], 0.2)
+    c.check(True, "only the offline replica is missing")
+
+
 def the_only_voter_can_be_drained(c):
     leader = leader_with_table(c)
     replica_of(c, leader, "r1")
@@ -97,7 +105,7 @@ def the_only_voter_can_be_drained(c):
 
 
 TESTS = [an_offline_replica_is_a_warning, a_lagging_replica_is_not_ready, hidden_replicas_are_shown_through_the_leader,
-         a_quiet_metered_replica_is_not_offline, the_only_voter_can_be_drained]
+         a_quiet_metered_replica_is_not_offline, a_replica_asks_the_other_replicas, the_only_voter_can_be_drained]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

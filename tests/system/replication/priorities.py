@@ -9,11 +9,13 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import PATIENT, ask, document, execute, led, processes, query, signal_all, state_of, wait_for, wait_links
+from cluster_nodes import PATIENT, Refused, ask, document, execute, led, processes, query, signal_all, state_of, wait_for, wait_links
 from session.transactions import Transaction
+from slow_link import SlowLink
 
 LONG = 120.0
 STABLE = 10.0
+INSERT = "INSERT INTO t(v) VALUES(1) RETURNING id"
 COUNT = "INSERT INTO t(v) SELECT count(*) FROM t RETURNING *"     # conflicts with any other insert
 
 
@@ -30,8 +32,8 @@ def started(c, *flags):
     return cluster, preferred
 
 
-def wait_leads(cluster, node):
-    wait_for("%s leads" % node.node_id, LONG, lambda: led(cluster.nodes) is node, 0.1)
+def wait_leads(nodes, node):
+    wait_for("%s leads" % node.node_id, LONG, lambda: led(nodes) is node, 0.1)
 
 
 def wait_reason(nodes, words):
@@ -47,42 +49,75 @@ def restart(node):
     node.wait_ready()
 
 
-def returns_under_load(c, cluster, preferred, transact):
+def committed(transaction):
+    """Returns the rows that it has inserted."""
+    status, answer = transaction.commit()
+    if status != 200:
+        raise Refused(status, str(answer))
+    return 1
+
+
+def transact_with_lock(node):
+    transaction = Transaction(node, None, [COUNT])
+    transaction.run("SELECT count(*) FROM t")
+    return committed(transaction)
+
+
+def write(node):
+    return len(execute(node, "INSERT INTO t(v) VALUES(0)")["results"])
+
+
+def read(node):
+    return len(query(node, "SELECT 1", "linearizable")) - 1
+
+
+def returns_under_load(c, nodes, preferred, *works):
+    """Each work returns the rows that it has inserted, and runs at every node."""
     done, counts = threading.Event(), []
 
     def repeat(work, node):
         while not done.wait(0.005):
             counts.append(work(node))
 
-    def write(node):
-        return len(execute(node, "INSERT INTO t(v) VALUES(0)")["results"])
-
-    def read(node):
-        return len(query(node, "SELECT 1", "linearizable")) - 1
-
     def watch():
         try:
-            wait_leads(cluster, preferred)
-            c.stays("it keeps leading", 2, lambda: led(cluster.nodes) is preferred)
+            wait_leads(nodes, preferred)
+            c.stays("it keeps leading", 3, lambda: led(nodes) is preferred)
         finally:
             done.set()
 
-    c.at_once([(watch,), *((repeat, work, node) for node in cluster for work in (transact, write, read))])
+    c.at_once([(watch,), *((repeat, work, node) for node in nodes for work in works)])
     c.check(query(preferred, "SELECT count(*) FROM t") == [(sum(counts),)], "each write is applied once")
 
 
 def no_request_fails_under_steady_transactions(c):
     cluster, preferred = started(c)
+    returns_under_load(c, cluster.nodes, preferred, transact_with_lock, write, read)
+
+
+def no_request_fails_across_regions(c):
+    cluster = c.started(2, PATIENT)
+    execute(cluster[0], "CREATE TABLE t(id INTEGER PRIMARY KEY, v)")
+    with SlowLink(round_trip_ms=100) as link:
+        preferred = link.replica(c, "far", cluster.nodes, *PATIENT, "-raft-priority", "5", voter=True)
+        preferred.wait_ready(LONG)
+        replica = c.node("r1", *PATIENT, "-raft-non-voter", "-join", cluster[0].raft_address(), start=False)
+        link.route(replica.raft_port)
+        replica.start()
+        replica.wait_ready(LONG)
+        returns_under_load(c, [*cluster, preferred, replica], preferred, transact_with_lock, write, read)
+
+
+def no_request_fails_under_concurrent_transactions(c):
+    cluster, preferred = started(c)
+    document(ask(preferred, "PUT", "/db/concurrent"))
 
     def transact(node):
-        transaction = Transaction(node, None, [COUNT])
-        transaction.run(COUNT)
-        status, answer = transaction.commit()
-        if status != 200:
-            raise ValueError(answer)
-        return 2
+        transaction = Transaction(node, None, [INSERT])
+        transaction.run("SELECT 1")
+        return committed(transaction)
 
-    returns_under_load(c, cluster, preferred, transact)
+    returns_under_load(c, cluster.nodes, preferred, transact, transact)     # plain inserts at a follower may cause conflicts at any time
 
 
 def an_open_transaction_is_awaited(c):
@@ -124,8 +159,8 @@ def a_drain_and_a_fault_prevent_the_return(c):
     wait_leads(cluster, preferred)
 
 
-TESTS = [no_request_fails_under_steady_transactions, an_open_transaction_is_awaited, a_manual_transfer_stays,
-         a_drain_and_a_fault_prevent_the_return]
+TESTS = [no_request_fails_under_steady_transactions, no_request_fails_under_concurrent_transactions,
+         no_request_fails_across_regions, an_open_transaction_is_awaited, a_manual_transfer_stays, a_drain_and_a_fault_prevent_the_return]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
