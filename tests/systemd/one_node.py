@@ -23,14 +23,14 @@ REFUSED_TO_ALL = ("netlink_socket packet_socket connect_public write_state_root 
                   "bpf keyctl kill_init proc_init").split()
 REFUSED = {
     "store": "inet_socket inet6_socket connect_localhost connect_private consensus_folder write_consensus unlink_consensus_socket".split(),
-    "consensus": "store_folder write_store unlink_store_socket".split(),
+    "consensus": "store_folder write_store write_gateway unlink_store_socket".split(),
     "gateway": "inet_socket inet6_socket connect_localhost connect_private store_folder consensus_folder write_store write_consensus write_run "
                "unlink_store_socket unlink_consensus_socket".split(),
 }
 ALLOWED = {
     "store": "store_folder write_store write_run connect_store read_config lower_priority".split(),
     "consensus": "inet_socket connect_localhost connect_private consensus_folder write_consensus write_run connect_store read_config".split(),
-    "gateway": "connect_store connect_consensus read_config".split(),
+    "gateway": "write_gateway connect_store connect_consensus read_config".split(),
 }
 
 

@@ -85,6 +85,7 @@ static void try_files(const char *service) {
         tell("consensus_folder", open_file("/var/lib/rq/consensus", O_RDONLY | O_DIRECTORY));
         tell("write_store", open_file("/var/lib/rq/store/probe", O_WRONLY | O_CREAT));
         tell("write_consensus", open_file("/var/lib/rq/consensus/probe", O_WRONLY | O_CREAT));
+        tell("write_gateway", open_file("/var/lib/rq/gateway/probe", O_WRONLY | O_CREAT));
         tell("write_state_root", open_file("/var/lib/rq/probe", O_WRONLY | O_CREAT));
         tell("write_run", open_file("/run/rq/probe", O_WRONLY | O_CREAT));
         (void) unlink("/run/rq/probe");

@@ -48,6 +48,16 @@ with transaction.atomic():
     for sql in ["CREATE TABLE IF NOT EXISTS t(a)"] + ["INSERT INTO t VALUES(1)"] * 3:
         connection.cursor().execute(sql)
 """
+READ_THEN_MIGRATE = """
+import django, sys
+from django.conf import settings
+from django.core.management import call_command
+from django.db import connection
+settings.configure(DATABASES={"default": {"ENGINE": "rq_django", "NAME": sys.argv[1]}})
+django.setup()
+print("tables:", connection.introspection.table_names())
+call_command("migrate")
+"""
 
 
 def pip(c, *arguments):
@@ -232,6 +242,21 @@ def djangos_tests_as_on_sqlite(c):
     c.check(not query(nodes[0], r"SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite\_%' ESCAPE '\'"), "the test database is empty afterwards")
 
 
+@guide_form.plain
+def at_an_offline_site(c):
+    """-read-level applies to the application, but not to migrate."""
+    leader = c.node("a")
+    leader.wait_ready()
+    execute(leader, "CREATE TABLE t(a)")
+    replica = c.node("b", "-raft-non-voter", "-join", leader.raft_address())
+    wait_for("the table", 60, lambda: query(replica, "SELECT count(*) FROM t", "none"))
+    proxy = rqproxy.started(c, [replica], "-read-level", "none", "-timeout", "5s")
+    leader.stop()
+    done = subprocess.run([c.args.python, "-c", READ_THEN_MIGRATE, proxy.url], cwd=c.args.work, stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, timeout=300, check=False)
+    c.check("tables: ['t']" in done.stdout and "database is locked" in done.stderr, done.stdout + done.stderr[-2000:])
+
+
 def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--work", default=os.path.join(cases.ROOT, "build/rq_django"), help="where the package is installed")
@@ -245,7 +270,7 @@ def main():
     os.environ["PYTHONPATH"] = args.work + os.pathsep + SOURCES
     args.label = args.label or (LONG if args.long else SHORT)
     args.only = args.only and ["from_a_path", *args.only]
-    tests = [installs_from_a_path, own_tests, wrong_settings, through_the_proxy, djangos_tests_as_on_sqlite]
+    tests = [installs_from_a_path, own_tests, wrong_settings, through_the_proxy, at_an_offline_site, djangos_tests_as_on_sqlite]
     if args.long:
         tests += [installs_from_a_git_url, with_a_private_ca, behind_a_round_robin_balancer]
     return cases.main(tests, cases.Case, args, lambda _: missing)
