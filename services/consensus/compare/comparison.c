@@ -138,6 +138,12 @@ void comparison_pass_over(struct comparison *p, raft_id id) {
                 p->silent[p->silent_count++] = id;
 }
 
+bool comparison_ignores(const node_context *node, raft_id id) {
+        peers_view view;
+        return peers_view_of(node->peers, id, &view) && view.is_apart &&
+               membership_full_voter_count(node_members(node)) == 1;
+}
+
 static void gather(const struct comparison *p, const membership *m, answers_of_piece *ret) {
         *ret = (answers_of_piece) { .complete = true };
         for (uint32_t i = 0; i < m->count; i++) {
@@ -145,7 +151,7 @@ static void gather(const struct comparison *p, const membership *m, answers_of_p
                 uint64_t hash = p->hash;
                 if (m->members[i].witness)
                         continue;
-                ret->databases++;
+                ret->databases += !comparison_ignores(p->node, id);
                 if (id == p->node->raft_id || divergence_digest_of(p->divergence, id, p->index, &hash)) {
                         ret->v[ret->count].id = id;
                         ret->v[ret->count].hash = hash;

@@ -34,4 +34,8 @@ void comparison_on_digest(struct comparison *p, const Rq__Digest *said, rq_bytes
 /* For status: the last one, or the one under way. The result is the caller's. */
 json_t *comparison_describe(const struct comparison *p);
 
+/* Whether this member's rows are not needed for a confirmation. A read replica never reaches another one, so with a
+ * single voter it could otherwise never verify its copy. */
+bool comparison_ignores(const node_context *node, raft_id id);
+
 #endif

@@ -40,7 +40,7 @@ static survey survey_members(const struct copy_check *k, const membership *m) {
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 divergence_view view;
-                if (m->members[i].witness)
+                if (m->members[i].witness || comparison_ignores(k->node, id))
                         continue;
                 if (!divergence_view_of(k->divergence, id, &view) || view.generation == 0 ||
                     (id != k->node->raft_id && !peers_is_up(k->node->peers, id))) {

@@ -131,6 +131,8 @@ void driver_refuse_waiting(driver *d, answer_reason reason, const char *text);
  * run (record.h). It is 1 at first. */
 void driver_set_feature_level(driver *d, uint32_t level);
 uint32_t driver_feature_level(const driver *d);
+/* The highest feature level that a leader's writes have shown since the start; 0: none, or one below ACCESS_LEVEL. */
+uint32_t driver_logged_level(const driver *d);
 raft_index driver_members_known(const driver *d); /* as in driver_options */
 
 /* Hands leadership over to this member; 0: to the best one. A follower asks its leader to do so,

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "core/driver_state.h"
+#include "database_record.h"
 
 /* --- appends of a leader ---------------------------------------------------- */
 
@@ -38,6 +39,13 @@ static rq_err check_record(const driver *d, const record_header *h, const raft_m
         return RQ_OK;
 }
 
+/* Whether the record has its leader's feature level, rather than the least one of its kind. */
+static bool carries_level(const record_header *header, rq_bytes body) {
+        return database_record_inner_kind(header->kind, body) == RECORD_SQL && header->feature_level >= ACCESS_LEVEL;
+}
+
+uint32_t driver_logged_level(const driver *d) { return d->logged_level; }
+
 /* Checks the records of an append and fills d->events, without configurations. */
 static rq_err check_records(driver *d, const raft_message *m, append *a) {
         raft_term term = m->append.previous_term;
@@ -56,6 +64,8 @@ static rq_err check_records(driver *d, const raft_message *m, append *a) {
                 term = header.term;
                 a->configuration_count += header.kind == RECORD_CONFIGURATION && header.index > d->members_known;
                 a->control_count += header.kind == RECORD_CONTROL;
+                if (header.feature_level > d->logged_level && carries_level(&header, body))
+                        d->logged_level = header.feature_level;
                 d->events[i] = (raft_entry) { .term = term, .bytes = (uint32_t) (RECORD_HEADER_BYTES + body.size) };
                 at += RECORD_HEADER_BYTES + body.size;
         }

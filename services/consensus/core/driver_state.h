@@ -43,6 +43,7 @@ struct driver {
         struct { raft_id id; raft_index last; } sent[RAFT_MEMBERS_MAX]; /* ... entries up to these */
         raft_id id;
         rq_uuid database_id;
+        uint32_t logged_level;
         uint32_t feature_level;    /* the one that all members know */
         uint64_t clock_us;     /* entry clock of the last entry; 0: the next one begins anew */
         rq_rng rng;

@@ -169,6 +169,12 @@ void old_copies_take_promise(struct old_copies *o, const raft_message *message) 
         starts_take_promise(&o->starts, message, node_members(o->node));
 }
 
+void old_copies_assume_level(struct old_copies *o, const rq_uuid *disk_uuid, uint32_t level) {
+        (void) note_level(o, disk_uuid, level);
+}
+
+void old_copies_store(struct old_copies *o) { store_starts(o); }
+
 uint32_t old_copies_level_of(const struct old_copies *o, const rq_uuid *disk_uuid) {
         const starts_seen *seen = starts_find(&o->starts.file, disk_uuid);
         return seen != NULL ? seen->level : 0;

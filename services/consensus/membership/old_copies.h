@@ -50,6 +50,9 @@ bool old_copies_may_vote(const struct old_copies *o); /* false for an old copy, 
 /* The members have changed: a node that spoke before it was known as a member counts now. */
 void old_copies_note_members(struct old_copies *o);
 void old_copies_take_promise(struct old_copies *o, const raft_message *message);
+/* Records a feature level for a member that has not said so itself. old_copies_store() makes that durable. */
+void old_copies_assume_level(struct old_copies *o, const rq_uuid *disk_uuid, uint32_t level);
+void old_copies_store(struct old_copies *o);
 uint32_t old_copies_level_of(const struct old_copies *o,
                              const rq_uuid *disk_uuid); /* the feature level that the node said last; 0: none */
 

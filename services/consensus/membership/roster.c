@@ -8,6 +8,7 @@ struct roster {
         struct old_copies *old_copies;
 
         bool listens_in_doubt; /* to a node that a configuration has removed which is not known to be committed */
+        uint32_t logged_level; /* as infer_levels() last saw it */
 };
 
 /* A read replica never hears that another one was upgraded. One that wasn't still calls it. */
@@ -57,6 +58,7 @@ void roster_update(struct roster *r) {
                 rq_log_error(RQ_ENOMEM, "Cannot connect to all members");
         old_copies_note_members(r->old_copies);
         roster_update_level(r);
+        r->logged_level = 0; /* the next step looks at new members */
         left_behind_seek(r->left_behind);
 }
 
@@ -95,11 +97,39 @@ peers_stranger roster_judge_stranger(struct roster *r, const peer_hello *from) {
         return PEERS_STRANGER_ADMIT;
 }
 
+/* A read replica may be offline for months, so this node may have missed its upgrade, or never have met it. A leader's
+ * writes show the level that all members had. A voter that has never met a replica is newer than that replica only if
+ * it is still catching up; otherwise the replica has just joined, and is about to call. */
+static void infer_levels(struct roster *r) {
+        const membership *m = node_members(r->node);
+        const bool is_new = node_lacks_vote(r->node, r->node->raft_id);
+        const uint32_t level = r->logged_level < peer_build_level() ? r->logged_level : peer_build_level();
+        bool has_changed = false;
+        for (uint32_t i = 0; m != NULL && i < m->count; i++) {
+                const member *one = &m->members[i];
+                const raft_id id = membership_raft_id(&one->disk_uuid);
+                const uint32_t said = old_copies_level_of(r->old_copies, &one->disk_uuid);
+                if (!one->stays || id == r->node->raft_id || said >= level || (said == 0 && !is_new) ||
+                    peers_is_up(r->node->peers, id))
+                        continue;
+                old_copies_assume_level(r->old_copies, &one->disk_uuid, level);
+                has_changed = true;
+        }
+        if (has_changed) {
+                old_copies_store(r->old_copies);
+                roster_update_level(r);
+        }
+}
+
 /* Once the doubt is gone, the removed node is disconnected. It learns of its removal when it connects again. */
 static void step(void *arg) {
         struct roster *r = arg;
         if (r->listens_in_doubt && is_configuration_committed(r->node))
                 roster_update(r);
+        if (r->logged_level != driver_logged_level(r->node->driver) && node_is_member(r->node)) {
+                r->logged_level = driver_logged_level(r->node->driver);
+                infer_levels(r);
+        }
 }
 
 rq_err roster_init(struct roster *r, node_context *node, struct left_behind *left_behind,

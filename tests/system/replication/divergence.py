@@ -379,6 +379,18 @@ def unverified_copies_outvote_nobody(c):
     c.check(query(copy, "SELECT count(*) FROM odd", "weak") == [(200,)] and copy_of(copy) is None, "the node rejoins with the right rows")
 
 
+def a_replica_of_the_only_voter_verifies_its_copy(c):
+    """The only other database is an offline replica's, which it could not reach anyway."""
+    leader, first = prepare(c, 2)
+    wait_for("a single voter", LONG, lambda: ask(leader, "POST", "/demote", {"id": first.node_id}).status == 200, 0.2)
+    leave_behind(c, [leader], 1)
+    query(first, "SELECT 1", "linearizable")
+    first.stop()
+    second = c.node("r2", "-raft-non-voter", "-join", leader.raft_address())
+    wait_for("the verification", LONG, lambda: "no longer an unverified copy" in second.log(), 0.2)
+    c.check(copy_of(second) is None, "its status says so")
+
+
 def an_unverified_copy_gets_its_vote(c):
     """It is compared when the other node returns, and then helps to repair a node."""
     source, other, copy = copy_while_the_other_is_down(c, False)
@@ -473,6 +485,7 @@ def nothing_else_looks_like_it(c):
 
 TESTS = [noticed_and_seeded_anew, what_no_write_meets, it_differs_again, a_leader_that_is_wrong, without_a_majority,
          a_disputed_database_is_not_copied, unverified_copies_outvote_nobody, an_unverified_copy_gets_its_vote,
+         a_replica_of_the_only_voter_verifies_its_copy,
          a_replaced_node_stays_connected_during_a_slow_comparison, a_slow_comparison_survives_a_restart_of_the_rebuilt_node,
          with_other_extensions_it_is_told_only, nothing_else_looks_like_it]
 

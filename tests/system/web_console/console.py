@@ -340,6 +340,23 @@ def cluster(c):
 
 
 @guide_form.plain
+def with_an_offline_replica(c):
+    leader = c.node("n1", "-raft-priority", "3")
+    leader.wait_ready()
+    replicas = [c.node(name, "-raft-non-voter", "-join", leader.raft_address()) for name in ("a1", "a2")]
+    for replica in replicas:
+        replica.wait_ready()
+    replicas[1].stop()
+    console = console_of(c, replicas[0])
+    b = console.browser
+    console.page("Cluster")
+    b.one("p.replicas", "2 read replicas, 1 offline.")
+    b.one(".notice p[data-level=warning]", "Read replicas are offline: a2")
+    c.check("priority 3" in b.one("tbody tr:nth-child(1)").text and "offline" in b.one("tbody tr:nth-child(2)").text,
+            "the voter comes first, and then the offline replica")
+
+
+@guide_form.plain
 def with_a_witness(c):
     full = c.node("n1")
     full.wait_ready(60)
@@ -509,6 +526,6 @@ if __name__ == "__main__":
     args = parser.parse_args()
     sys.exit(main([sql, hints, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
                    the_past_of_a_table, changed_rows_of_a_whole_table, undo_of_a_request, tables_made_for_a_load, lost_answers, exact_values, the_right_cell,
-                   named_databases, the_database_is_named, unenforced_foreign_keys, files_are_read_alike, data_in_and_out, activity, cluster, with_a_witness, without_a_mouse, who_may_only_read,
+                   named_databases, the_database_is_named, unenforced_foreign_keys, files_are_read_alike, data_in_and_out, activity, cluster, with_an_offline_replica, with_a_witness, without_a_mouse, who_may_only_read,
                    access_management, restricted_users, database_owner, *([new_owner] if guide_form.is_on() else []), single_privileges, activity_through_rq_proxy,
                    database_management, an_owners_database, many_databases, turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, args, lacks))
