@@ -2,7 +2,9 @@
 """Leadership returns to the voter with the highest -raft-priority, unless an operator or a fault has moved it."""
 
 import os
+import pathlib
 import signal
+import struct
 import subprocess
 import sys
 import threading
@@ -10,6 +12,7 @@ import threading
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import PATIENT, Refused, ask, document, execute, led, processes, query, signal_all, state_of, wait_for, wait_links
+from replication.clocks import another_clock
 from session.transactions import Transaction
 from slow_link import SlowLink
 
@@ -159,8 +162,23 @@ def a_drain_and_a_fault_prevent_the_return(c):
     wait_leads(cluster, preferred)
 
 
+def a_handover_for_a_fault_stays(c):
+    cluster, preferred = started(c)
+    ahead = pathlib.Path(preferred.work_dir, "ahead")
+    ahead.write_bytes(struct.pack("q", 0))
+    preferred.stop()
+    preferred.command[:0] = ["env", "LD_PRELOAD=" + another_clock(c), "CLOCK_AHEAD_FILE=%s" % ahead]
+    preferred.start()
+    wait_leads(cluster, preferred)
+    for seconds, reason in ((60, "clock is wrong"), (0, "because of a fault")):
+        with ahead.open("r+b") as file:
+            file.write(struct.pack("q", seconds))
+        c.check(wait_reason(cluster.nodes, reason)["id"] == preferred.node_id, "the leader says: " + reason)
+
+
 TESTS = [no_request_fails_under_steady_transactions, no_request_fails_under_concurrent_transactions,
-         no_request_fails_across_regions, an_open_transaction_is_awaited, a_manual_transfer_stays, a_drain_and_a_fault_prevent_the_return]
+         no_request_fails_across_regions, an_open_transaction_is_awaited, a_manual_transfer_stays, a_drain_and_a_fault_prevent_the_return,
+         a_handover_for_a_fault_stays]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
