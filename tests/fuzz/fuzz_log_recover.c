@@ -37,7 +37,7 @@ static void mend_records(uint8_t *records, size_t size) {
 /* Makes what looks like a unit a valid one. */
 static void mend(rq_buf *file) {
         uint32_t previous_crc = 0;
-        for (uint64_t at = SEGMENT_DATA_AT; at + UNIT_HEADER_BYTES <= file->size;) {
+        for (uint64_t at = SEGMENT_BLOCK_BYTES; at + UNIT_HEADER_BYTES <= file->size;) {
                 segment_unit unit = {
                         .offset = at,
                         .durable_up_to = rq_get_u64(file->data + at + 8),
@@ -60,11 +60,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         if (size < 1 || size > 1 << 20)
                 return 0;
         rq_buf file = {0}, problem = {0};
-        if (rq_buf_reserve(&file, SEGMENT_DATA_AT + size) < 0)
+        if (rq_buf_reserve(&file, SEGMENT_BLOCK_BYTES + size) < 0)
                 return 0;
-        file.size = SEGMENT_DATA_AT + size - 1;
-        memset(file.data, 0, SEGMENT_DATA_AT);
-        memcpy(file.data + SEGMENT_DATA_AT, data + 1, size - 1);
+        file.size = SEGMENT_BLOCK_BYTES + size - 1;
+        memset(file.data, 0, SEGMENT_BLOCK_BYTES);
+        memcpy(file.data + SEGMENT_BLOCK_BYTES, data + 1, size - 1);
         const segment_header header = {
                 .uuid = segment, .database_id = database, .first_index = 1, .file_bytes = file.size,
         };
@@ -77,7 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         rq_err r = log_recover_segment(&log, rq_buf_bytes(&file), 1, (data[0] & 2) != 0 ? 3 : 0, &database,
                                        data[0] >> 2, &problem);
         if (r >= 0) {
-                rq_assert(log.end_offset <= segment_align(file.size) && log.end_offset >= SEGMENT_DATA_AT);
+                rq_assert(log.end_offset <= segment_align(file.size) && log.end_offset >= SEGMENT_BLOCK_BYTES);
                 rq_assert((log.run_count == 0) == (log.last_index == 0));
                 for (size_t i = 1; i < log.run_count; i++)
                         rq_assert(log.runs[i].first_index > log.runs[i - 1].first_index &&

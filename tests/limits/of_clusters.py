@@ -18,23 +18,32 @@ def wait_for_voters(node, count):
 
 
 def members(c):
+    """The list of so many members needs a long segment header. The last voter gets it with a snapshot, and restarts with it."""
     def join(name, *flags):
-        return c.node(name, *PATIENT, "-join", first.raft_address(), *flags)
+        return c.node(name, *settings, "-join", first.raft_address(), *flags)
 
-    first = c.single(*PATIENT)
+    settings = (*PATIENT, "-raft-log-keep-size", "512KiB", "-join-attempts", "100")
+    first = c.single(*settings)
     nodes = [first]
-    for i in range(2, 32):
-        if i == 16:
-            refused = join("voter16")
-            c.check(refused.log_says("the cluster has 15 voters, which is the most", REFUSAL), "voter 16 is not refused")
-            refused.kill_tree()
-        nodes.append(join("n%d" % i, *["-raft-non-voter"] * (i > 15)))
-        nodes[-1].wait_ready(REFUSAL)
-        if i == 15:
-            wait_for_voters(first, 15)
-    c.check(join("n32", "-raft-non-voter").log_says("the cluster has 31 members, which is the most", REFUSAL), "member 32 is not refused")
-    write(nodes[-1], "INSERT INTO t(v) VALUES(31)")
-    c.equal("members that have the write", sum(query(node, "SELECT v FROM t", "linearizable") == [(31,)] for node in nodes), 31)
+    for i in range(2, 125):
+        nodes.append(join("a-node-at-a-distant-site-%d" % i, *["-raft-non-voter"] * (i > 14)))
+        if i <= 14 or i % 10 == 4:
+            for node in nodes[-10:]:
+                node.wait_ready(PATIENCE)
+    refused = join("replica111", "-raft-non-voter")
+    c.check(refused.log_says("the cluster has 110 read replicas, which is the most", REFUSAL), "replica 111 is not refused")
+    refused.kill_tree()
+    post(first, "/snapshot", None)
+    last = join("voter15")
+    wait_for_voters(first, 15)
+    c.check(join("voter16").log_says("the cluster has 15 voters, which is the most", REFUSAL), "voter 16 is not refused")
+    write(nodes[-1], "INSERT INTO t(v) VALUES(125)")
+    nodes.append(last)
+    for node in (last, nodes[-2], nodes[1]):
+        node.kill_tree()
+        node.start()
+        node.wait_ready(PATIENCE)
+    c.equal("members that have the write", sum(query(node, "SELECT v FROM t", "linearizable") == [(125,)] for node in nodes), 125)
 
 
 def log_for_an_absent_member(c):

@@ -17,14 +17,14 @@ enum {
 
 void clocks_take(struct clocks *k, raft_id from, uint64_t their_wall_us, uint64_t now_us) {
         size_t place = 0;
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
-                if (k->said[i].id == from) {
-                        place = i;
-                        break;
-                }
-                /* A free place, or that of the member that hasn't spoken for longest. */
-                if (k->said[i].heard_us < k->said[place].heard_us)
-                        place = i;
+        while (place < k->count && k->said[place].id != from)
+                place++;
+        if (place == k->count && k->count < CLOCKS_MAX) {
+                k->count++;
+        } else if (place == k->count) { /* the member that hasn't spoken for longest gives way */
+                place = 0;
+                for (size_t i = 1; i < k->count; i++)
+                        place = k->said[i].heard_us < k->said[place].heard_us ? i : place;
         }
         k->said[place].id = from;
         k->said[place].start_us = (int64_t) (their_wall_us - now_us);
@@ -42,7 +42,7 @@ static bool counts(const member *one) { return one != NULL && (one->voter || !on
 
 /* The member whose reading is in this place. NULL: the reading doesn't count. */
 static const member *speaker(const struct clocks *k, size_t place, const membership *m, uint64_t now_us) {
-        if (m == NULL || k->said[place].id == 0 || now_us - k->said[place].heard_us >= CLOCKS_KEPT_US)
+        if (m == NULL || now_us - k->said[place].heard_us >= CLOCKS_KEPT_US)
                 return NULL;
         const member *one = membership_find(m, k->said[place].id);
         return counts(one) ? one : NULL;
@@ -52,10 +52,10 @@ static const member *speaker(const struct clocks *k, size_t place, const members
 int64_t clocks_ahead_us(const struct clocks *k, const membership *m, uint64_t own_wall_us, uint64_t now_us,
                         size_t *ret_count) {
         const int64_t own_start_us = (int64_t) (own_wall_us - now_us);
-        int64_t ahead[MEMBERSHIP_COUNT_MAX];
+        int64_t ahead[CLOCKS_MAX];
         size_t count = 0;
         bool fresh = false;
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+        for (size_t i = 0; i < k->count; i++) {
                 const member *one = speaker(k, i, m, now_us);
                 if (one != NULL && !one->witness) {
                         ahead[count++] = k->said[i].start_us - own_start_us;
@@ -73,7 +73,7 @@ int64_t clocks_ahead_us(const struct clocks *k, const membership *m, uint64_t ow
 static bool is_off(int64_t difference_us) { return difference_us > CLOCKS_OFF_US || difference_us < -CLOCKS_OFF_US; }
 
 static bool witness_agrees(const struct clocks *k, const membership *m, uint64_t wall_us, uint64_t now_us) {
-        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
+        for (size_t i = 0; i < k->count; i++) {
                 const member *one = speaker(k, i, m, now_us);
                 if (one != NULL && one->witness &&
                     !is_off((int64_t) ((uint64_t) k->said[i].start_us + now_us - wall_us)))

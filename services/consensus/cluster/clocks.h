@@ -17,14 +17,16 @@ extern const part clocks_part;
 rq_err clocks_init(struct clocks *k, node_context *node);
 
 enum { CLOCKS_OFF_US = 5 * 1000 * 1000, CLOCKS_FRESH_US = 10 * 1000 * 1000 };
+enum { CLOCKS_MAX = 2 * RAFT_VOTERS_MAX + 1 }; /* read replicas don't tell theirs */
 #define CLOCKS_KEPT_US (UINT64_C(3600) * 1000 * 1000)
 
 struct clocks {
         node_context *node;
 
         /* What each member's clock said when our monotonic clock was 0, since our wall clock may be
-         * set at any time. id 0: the place is free. */
-        struct { raft_id id; int64_t start_us; uint64_t heard_us; } said[MEMBERSHIP_COUNT_MAX];
+         * set at any time. */
+        struct { raft_id id; int64_t start_us; uint64_t heard_us; } said[CLOCKS_MAX];
+        size_t count;
         uint64_t report_us;      /* how much longer readings take to come, on a metered link */
         int64_t off_us;          /* how far our clock was off at the last look; 0: it was right, or nobody knew */
         uint64_t right_start_us; /* for this node's services: what the right clock said when our monotonic

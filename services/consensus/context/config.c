@@ -64,7 +64,7 @@ static void read_log_size(const rq_config *config, consensus_config *c) {
                                                                              : HELD_BYTES_MIN;
         c->witness_bytes = (uint64_t) rq_config_int(config, "witness-log-size");
         c->segment_bytes = c->witness ? c->witness_bytes / WITNESS_SEGMENTS : c->log_kept_bytes / SEGMENTS_KEPT;
-        c->segment_bytes -= c->segment_bytes % SEGMENT_DATA_AT;
+        c->segment_bytes -= c->segment_bytes % SEGMENT_BLOCK_BYTES;
         if (c->witness && c->segment_bytes > WITNESS_SEGMENT_BYTES_MAX)
                 c->segment_bytes = WITNESS_SEGMENT_BYTES_MAX;
         if (c->segment_bytes < SEGMENT_BYTES_MIN)

@@ -58,6 +58,22 @@ static bool lacks_quorum(const membership *now, const bool *alive, const members
         return answer < voters / 2 + 1;
 }
 
+/* Refuses a WANTED change that adds a read replica beyond their share of the membership. */
+static void check_replicas(member_change *change) {
+        size_t count = 0, bytes = 0;
+        for (uint32_t i = 0; change->verdict == MEMBER_CHANGE_WANTED && i < change->wanted.count; i++)
+                if (change->wanted.members[i].stays) {
+                        count++;
+                        bytes += membership_member_bytes(&change->wanted.members[i]);
+                }
+        if (count > MEMBERSHIP_REPLICAS_MAX)
+                refuse(change, "the cluster has %d read replicas, which is the most: remove one first, or use a mirror",
+                       MEMBERSHIP_REPLICAS_MAX);
+        else if (bytes > MEMBERSHIP_REPLICAS_BYTES_MAX)
+                refuse(change, "the names and addresses of the read replicas would exceed %d bytes: use shorter ones",
+                       MEMBERSHIP_REPLICAS_BYTES_MAX);
+}
+
 /* --- leaving ---------------------------------------------------------------- */
 
 /* Refuses the change if the cluster needs this node's vote. */
@@ -120,6 +136,7 @@ void member_change_demote(const membership *now, const bool *alive, const char *
                 m->stays = true;
                 ret_change->verdict = MEMBER_CHANGE_WANTED;
                 check_other_voters(now, alive, node_id, ret_change);
+                check_replicas(ret_change);
         }
 }
 
@@ -228,6 +245,16 @@ void member_change_join(const membership *now, const bool *alive, const member *
         *added = *who;
         added->voter = added->outgoing = false;
         ret_change->verdict = MEMBER_CHANGE_WANTED;
+        if (who->stays)
+                check_replicas(ret_change);
+        if (level >= REPLICAS_LEVEL || membership_is_small(wanted))
+                return;
+        if (wanted->count > MEMBERSHIP_SMALL_COUNT_MAX)
+                refuse(ret_change, "the cluster has %d members, which is the most until every member runs rq 0.7 "
+                       "or later", MEMBERSHIP_SMALL_COUNT_MAX);
+        else
+                refuse(ret_change, "the names and addresses of so many members don't fit a log entry until every "
+                       "member runs rq 0.7 or later");
 }
 
 void member_change_enlist(const membership *now, const bool *alive, const char *node_id, member_change *ret_change) {

@@ -6,6 +6,10 @@ enum { VOTER = 1, OUTGOING = 2, STAYS = 4, WITNESS = 8 };
 
 raft_id membership_raft_id(const rq_uuid *disk_uuid) { return rq_get_u64(disk_uuid->bytes) | 1; }
 
+size_t membership_member_bytes(const member *one) {
+        return MEMBER_BYTES + strlen(one->node_id) + strlen(one->raft_addr);
+}
+
 static rq_err encoded_bytes(const membership *m, size_t *ret_bytes) {
         size_t size = HEAD_BYTES + (m->key.kind != MEMBERSHIP_KEY_NONE ? MEMBERSHIP_KEY_BYTES : 0);
         if (m->count == 0 || m->count > MEMBERSHIP_COUNT_MAX)
@@ -14,10 +18,16 @@ static rq_err encoded_bytes(const membership *m, size_t *ret_bytes) {
                 const member *one = &m->members[i];
                 if (one->node_id[0] == '\0' || (one->outgoing && !m->joint) || (one->voter && one->stays))
                         return RQ_EINVAL;
-                size += MEMBER_BYTES + strlen(one->node_id) + strlen(one->raft_addr);
+                size += membership_member_bytes(one);
         }
         *ret_bytes = size;
         return size > MEMBERSHIP_BYTES_MAX ? RQ_ETOOBIG : RQ_OK;
+}
+
+bool membership_is_small(const membership *m) {
+        size_t size;
+        return m->count <= MEMBERSHIP_SMALL_COUNT_MAX && encoded_bytes(m, &size) >= 0 &&
+               size <= MEMBERSHIP_SMALL_BYTES_MAX;
 }
 
 rq_err membership_encode(const membership *m, rq_buf *out) {

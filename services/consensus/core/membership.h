@@ -23,7 +23,13 @@ enum {
         MEMBERSHIP_NODE_MAX    = 255,  /* bytes */
         MEMBERSHIP_ADDRESS_MAX = 255,
         MEMBERSHIP_KEY_BYTES   = 32,
-        MEMBERSHIP_BYTES_MAX   = 3072, /* encoded: it must fit a segment's header */
+        MEMBERSHIP_BYTES_MAX   = 32000, /* encoded: it must fit a segment's header */
+        /* The rest of the places, and of the bytes, is kept for voters and their replacements. */
+        MEMBERSHIP_REPLICAS_MAX       = 110,
+        MEMBERSHIP_REPLICAS_BYTES_MAX = 22000,
+        /* What the versions before REPLICAS_LEVEL can read. */
+        MEMBERSHIP_SMALL_COUNT_MAX    = 31,
+        MEMBERSHIP_SMALL_BYTES_MAX    = 3072,
 };
 
 typedef struct member {
@@ -58,6 +64,12 @@ rq_err membership_encode(const membership *m, rq_buf *out);
 
 /* Errors: RQ_ECORRUPT; RQ_EVERSION (flags that this build doesn't know). */
 rq_err membership_decode(rq_bytes body, membership *ret_membership);
+
+/* The size of one member's encoding. */
+size_t membership_member_bytes(const member *one);
+
+/* Whether the versions before REPLICAS_LEVEL can read it. */
+bool membership_is_small(const membership *m);
 
 /* How many voters the new majority has. */
 uint32_t membership_voter_count(const membership *m);

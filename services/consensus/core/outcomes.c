@@ -4,7 +4,11 @@
 
 #include "base/checksum.h"
 
-_Static_assert(MEMBERSHIP_COUNT_MAX <= 32, "an outcomes_set has a bit for each member");
+_Static_assert(MEMBERSHIP_COUNT_MAX <= 8 * sizeof(outcomes_set), "an outcomes_set has a bit for each member");
+
+static uint32_t count_of(outcomes_set set) {
+        return (uint32_t) (__builtin_popcountll((uint64_t) set) + __builtin_popcountll((uint64_t) (set >> 64)));
+}
 
 uint32_t outcomes_origin_of(const char *node_id) {
         const uint32_t sum = rq_crc32c(0, node_id, strlen(node_id));
@@ -79,8 +83,8 @@ bool outcomes_is_majority(const outcomes_table *o, outcomes_set set) {
         outcomes_set voters = 0;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 voters |= (outcomes_set) (o->members[i].id != 0 && o->members[i].voter) << i;
-        const int voter_count = __builtin_popcount(voters);
-        if (2 * __builtin_popcount(set & voters) <= voter_count)
+        const uint32_t voter_count = count_of(voters);
+        if (2 * count_of(set & voters) <= voter_count)
                 return false;
         const uint32_t lineages = outcomes_count_independent(o, set & voters);
         return 2 * lineages > outcomes_count_independent(o, voters) && (lineages >= 2 || voter_count == 1);
@@ -165,9 +169,9 @@ static poll poll_at(const outcomes_table *o, point at) {
                 outcomes_set same = 0;
                 for (uint32_t k = 0; k < p.spoke; k++)
                         same |= said[k] == said[i] ? speakers[k] : 0;
-                if ((uint32_t) __builtin_popcount(same) > p.largest) {
+                if (count_of(same) > p.largest) {
                         largest = same;
-                        p.largest = (uint32_t) __builtin_popcount(same);
+                        p.largest = count_of(same);
                         p.hash = said[i];
                 }
         }

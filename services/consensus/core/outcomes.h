@@ -45,7 +45,7 @@ void outcomes_set_members(outcomes_table *o, const membership *m);
 
 outcomes_member *outcomes_find(outcomes_table *o, raft_id id); /* NULL: it is no member */
 
-typedef uint32_t outcomes_set; /* of members: bit i stands for members[i] */
+__extension__ typedef unsigned __int128 outcomes_set; /* of members: bit i stands for members[i] */
 outcomes_set outcomes_set_of(const outcomes_table *o, raft_id id); /* empty: it is no member */
 
 /* The number of lineages in the set. */

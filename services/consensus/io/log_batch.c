@@ -166,8 +166,8 @@ rq_err log_batch_admits(const log_batch *b, bool stalled, uint64_t room_bytes, u
 
         /* Only what is allocated already counts now; a segment's end is wasted
          * when the next entry doesn't fit. */
-        uint64_t of_spare = place->segment_bytes > SEGMENT_DATA_AT + SCARCE_RECORD_BYTES
-                          ? place->segment_bytes - SEGMENT_DATA_AT - SCARCE_RECORD_BYTES : 0;
+        const uint64_t lost = (place->header.data_at ?: SEGMENT_BLOCK_BYTES) + SCARCE_RECORD_BYTES;
+        const uint64_t of_spare = place->segment_bytes > lost ? place->segment_bytes - lost : 0;
         room_bytes += log_spare_ready(place->spare) * of_spare;
         uint64_t wanted = pending_bytes + record_bytes + UNIT_OVERHEAD_BYTES + RESERVE_BYTES;
         return !stalled && record_bytes <= SCARCE_RECORD_BYTES && wanted <= room_bytes ? RQ_OK : RQ_ENOSPC;

@@ -20,7 +20,7 @@ enum {
 };
 
 static rq_err open_last(log_place *p, const log_place_options *options) {
-        uint8_t block[SEGMENT_DATA_AT];
+        uint8_t block[SEGMENT_HEADER_MAX];
         char name[SEGMENT_NAME_BYTES];
         size_t size;
         p->fd = p->io->open(p->io->arg, p->dir_fd,
@@ -167,7 +167,7 @@ static rq_err take_spare(log_place *p, uint64_t file_bytes) {
 /* Writes a segment's header and gives the file its name. The header is durable before that: a
  * segment that is there is a valid one, and everything before it is durable. */
 static rq_err name_segment(log_place *p, int fd, const segment_header *header) {
-        uint8_t block[SEGMENT_DATA_AT];
+        uint8_t block[SEGMENT_HEADER_MAX];
         char name[SEGMENT_NAME_BYTES];
         rq_err r = log_io_write(p->io, fd, block, segment_header_encode(block, header), 0);
         if (r < 0)
@@ -192,11 +192,12 @@ static rq_err begin_segment(log_place *p, uint64_t record_bytes) {
         rq_err r = log_place_sync(p);
         if (r < 0)
                 return r;
+        const log_configuration configuration = log_configurations_at(&p->configurations, p->last_index);
+        const uint64_t data_at = segment_data_at(SEGMENT_HEADER_BYTES + configuration.body.size);
         uint64_t file_bytes = p->segment_bytes;
         /* A large record, which is one unit, has a file of its own. */
-        if (record_bytes > file_bytes - SEGMENT_DATA_AT - UNIT_HEADER_BYTES)
-                file_bytes = (SEGMENT_DATA_AT + UNIT_HEADER_BYTES + record_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES *
-                             BLOCK_BYTES;
+        if (data_at + UNIT_HEADER_BYTES + record_bytes > file_bytes)
+                file_bytes = (data_at + UNIT_HEADER_BYTES + record_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
         r = take_spare(p, file_bytes);
         if (r < 0)
                 return r;
@@ -207,8 +208,7 @@ static rq_err begin_segment(log_place *p, uint64_t record_bytes) {
         log_placement placement = { .opened = true, .header = {
                 .uuid = rq_uuid_random(), .database_id = p->database_id,
                 .first_index = p->last_index + 1, .previous_index = p->last_index, .previous_term = p->last_term,
-                .clock_us = p->clock_us, .file_bytes = file_bytes,
-                .configuration = log_configurations_at(&p->configurations, p->last_index),
+                .clock_us = p->clock_us, .file_bytes = file_bytes, .data_at = data_at, .configuration = configuration,
         } };
         r = rq_buf_reserve(&p->firsts, sizeof(uint64_t));
         if (r >= 0)
@@ -230,7 +230,7 @@ static rq_err begin_segment(log_place *p, uint64_t record_bytes) {
         rq_closep(&p->fd);
         p->fd = RQ_TAKE(fd, -1);
         p->header = placement.header;
-        p->offset = p->durable_up_to = SEGMENT_DATA_AT;
+        p->offset = p->durable_up_to = data_at;
         p->end_crc = 0;
         p->spare_name[0] = '\0';
         p->stats.segments_begun++;

@@ -8,7 +8,7 @@
 #include "record.h"
 
 enum {
-        SEGMENT_FILE_BYTES_MAX = SEGMENT_DATA_AT + UNIT_HEADER_BYTES + RECORD_HEADER_BYTES + RECORD_BODY_BYTES_MAX +
+        SEGMENT_FILE_BYTES_MAX = SEGMENT_HEADER_MAX + UNIT_HEADER_BYTES + RECORD_HEADER_BYTES + RECORD_BODY_BYTES_MAX +
                                  4096
 };
 
@@ -144,7 +144,7 @@ rq_err log_recover_segment(log_recovered *log, rq_bytes file, uint64_t first_ind
         log->clock_us = header.clock_us;
         log->has_segment = true;
         log->end_crc = 0;
-        log->end_offset = SEGMENT_DATA_AT;
+        log->end_offset = header.data_at;
         r = log_catalog_add_segment(&log->catalog, &header);
         if (r < 0)
                 return r;
@@ -242,8 +242,8 @@ static rq_err settle(const log_io *io, int dir_fd, const log_recovered *log, rq_
 
 static uint64_t last_durable_up_to(const log_recovered *log, rq_bytes file) {
         const log_catalog_segment *segment = &log->catalog.segments[log->catalog.segment_count - 1];
-        uint64_t offset = segment->mark_count > 0 ? segment->marks[segment->mark_count - 1].offset : SEGMENT_DATA_AT;
-        uint64_t durable_up_to = SEGMENT_DATA_AT;
+        uint64_t durable_up_to = segment->header.data_at;
+        uint64_t offset = segment->mark_count > 0 ? segment->marks[segment->mark_count - 1].offset : durable_up_to;
         segment_unit unit;
         for (; offset < log->end_offset; offset = segment_unit_end(&unit)) {
                 if (segment_unit_decode(file, &segment->header.uuid, offset, &unit) < 0)

@@ -26,12 +26,16 @@ bool segment_name_parse(const char *name, uint64_t *ret_first_index) {
         return true;
 }
 
+static uint16_t version_for(size_t header_bytes) {
+        return header_bytes > SEGMENT_BLOCK_BYTES ? SEGMENT_VERSION_LONG : SEGMENT_VERSION;
+}
+
 size_t segment_header_encode(uint8_t *out, const segment_header *header) {
         const log_configuration *configuration = &header->configuration;
         size_t size = SEGMENT_HEADER_BYTES + configuration->body.size;
-        rq_assert(size <= SEGMENT_DATA_AT);
+        rq_assert(size <= SEGMENT_HEADER_MAX);
         rq_put_u32(out, SEGMENT_MAGIC);
-        rq_put_u16(out + 4, SEGMENT_VERSION);
+        rq_put_u16(out + 4, version_for(size));
         rq_put_u16(out + 6, 0);
         memcpy(out + 8, header->uuid.bytes, RQ_UUID_BYTES);
         memcpy(out + 24, header->database_id.bytes, RQ_UUID_BYTES);
@@ -54,10 +58,10 @@ rq_err segment_header_decode(rq_bytes file, segment_header *ret_header) {
         if (file.size < SEGMENT_HEADER_BYTES || rq_get_u32(in) != SEGMENT_MAGIC)
                 return RQ_ECORRUPT;
         size_t size = rq_get_u32(in + 80);
-        if (size < SEGMENT_HEADER_BYTES || size > SEGMENT_DATA_AT || size > file.size ||
+        if (size < SEGMENT_HEADER_BYTES || size > SEGMENT_HEADER_MAX || size > file.size ||
             rq_get_u32(in + size - CRC_BYTES) != rq_crc32c(0, in, size - CRC_BYTES))
                 return RQ_ECORRUPT;
-        if (rq_get_u16(in + 4) != SEGMENT_VERSION)
+        if (rq_get_u16(in + 4) != version_for(size))
                 return RQ_EVERSION;
         segment_header header = {
                 .first_index = rq_get_u64(in + 40),
@@ -65,6 +69,7 @@ rq_err segment_header_decode(rq_bytes file, segment_header *ret_header) {
                 .previous_term = rq_get_u64(in + 56),
                 .clock_us = rq_get_u64(in + 64),
                 .file_bytes = rq_get_u64(in + 72),
+                .data_at = segment_data_at(size),
                 .configuration = { .index = rq_get_u64(in + 88),
                                    .body = rq_bytes_of(in + CONFIGURATION_AT, rq_get_u32(in + 84)) },
         };

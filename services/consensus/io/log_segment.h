@@ -1,7 +1,7 @@
 /* Format of a log segment, as bytes: header, then units, each what one write
  * brought. Knows no files and no threads. docs/internals/disk-format.md has the picture.
  *
- * Header, in a block of its own (SEGMENT_DATA_AT bytes):
+ * Header, in blocks of its own. Version 1 has one; version 2 is written only if it needs more:
  *   0  u32 magic "rqS1"     4  u16 version    6  u16 0
  *   8  16 bytes segment uuid   24  16 bytes database id
  *  40  u64 first index     48  u64 previous index   56  u64 previous term
@@ -38,9 +38,11 @@
 enum {
         SEGMENT_MAGIC         = 0x31537172, /* "rqS1" */
         SEGMENT_VERSION       = 1,
+        SEGMENT_VERSION_LONG  = 2,
         SEGMENT_HEADER_BYTES  = 100,              /* without a configuration */
-        SEGMENT_DATA_AT       = 4096,             /* a header is never larger */
-        SEGMENT_CONFIGURATION_MAX = SEGMENT_DATA_AT - SEGMENT_HEADER_BYTES,
+        SEGMENT_BLOCK_BYTES   = 4096,
+        SEGMENT_HEADER_MAX    = 8 * SEGMENT_BLOCK_BYTES,
+        SEGMENT_CONFIGURATION_MAX = SEGMENT_HEADER_MAX - SEGMENT_HEADER_BYTES,
         SEGMENT_BYTES         = 4 * 1024 * 1024,  /* a larger record has a segment of its own */
         SEGMENT_NAME_BYTES    = 25,               /* 20 digits, ".log", NUL */
         UNIT_MAGIC            = 0x31557172, /* "rqU1" */
@@ -52,6 +54,7 @@ typedef struct segment_header {
         rq_uuid uuid, database_id;
         uint64_t first_index, previous_index, previous_term, clock_us;
         uint64_t file_bytes;
+        uint64_t data_at;                /* of the first unit: see segment_data_at() */
         log_configuration configuration; /* holds at previous_index; its body is borrowed from who made the header */
 } segment_header;
 
@@ -67,6 +70,11 @@ static inline uint64_t segment_align(uint64_t offset) {
         return (offset + UNIT_ALIGN - 1) & ~(uint64_t) (UNIT_ALIGN - 1);
 }
 
+/* Where the first unit begins, behind a header of this size. */
+static inline uint64_t segment_data_at(uint64_t header_bytes) {
+        return (header_bytes + SEGMENT_BLOCK_BYTES - 1) / SEGMENT_BLOCK_BYTES * SEGMENT_BLOCK_BYTES;
+}
+
 /* Where the next unit begins. */
 static inline uint64_t segment_unit_end(const segment_unit *unit) {
         return segment_align(unit->offset + UNIT_HEADER_BYTES + unit->record_bytes);
@@ -77,7 +85,7 @@ char *segment_name(uint64_t first_index, char name[static SEGMENT_NAME_BYTES]);
 /* Whether it is the name of a segment. */
 bool segment_name_parse(const char *name, uint64_t *ret_first_index);
 
-/* Writes up to SEGMENT_DATA_AT bytes and returns how many. The configuration must fit
+/* Writes up to SEGMENT_HEADER_MAX bytes and returns how many. The configuration must fit
  * SEGMENT_CONFIGURATION_MAX. */
 size_t segment_header_encode(uint8_t *out, const segment_header *header);
 /* The configuration is borrowed from file. Errors: RQ_ECORRUPT, RQ_EVERSION. */

@@ -17,7 +17,7 @@
 enum {
         PROMISES_MAGIC          = 0x31507172, /* "rqP1" */
         PROMISES_VERSION        = 1,
-        PROMISES_MAX            = 128,
+        PROMISES_MAX            = 256,
         PROMISES_FIXED_BYTES    = 24,
         PROMISES_ONE_BYTES      = 24,
         PROMISES_FILE_BYTES_MAX = PROMISES_FIXED_BYTES + PROMISES_MAX * PROMISES_ONE_BYTES + 4,

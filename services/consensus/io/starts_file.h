@@ -26,7 +26,7 @@ enum {
         STARTS_VERSION       = 2,
         STARTS_FIXED_BYTES   = 112,
         STARTS_EARLIER       = 8,
-        STARTS_SEEN_MAX      = 128,
+        STARTS_SEEN_MAX      = 256,
         STARTS_SEEN_BYTES    = 40,
         STARTS_SEEN_BYTES_V1 = 32,
         STARTS_JOIN_MAX      = 8192,

@@ -22,7 +22,7 @@
 
 enum {
         FOUNDING_TERM      = 1, /* the term of entry 1; nobody votes in it */
-        FOUNDING_BYTES_MAX = 8192,
+        FOUNDING_BYTES_MAX = 32768,
 };
 
 typedef struct founding {

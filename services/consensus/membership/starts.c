@@ -91,6 +91,9 @@ bool starts_may_note(starts *s, raft_id id, uint64_t now_us) {
         return true;
 }
 
+_Static_assert(2 * MEMBERSHIP_COUNT_MAX <= PROMISES_MAX && 2 * MEMBERSHIP_COUNT_MAX <= STARTS_SEEN_MAX,
+               "the files have places for members and for former ones");
+
 /* Finds the place for another promise: a free one, or that of a node that isn't a member. There are
  * twice as many places as members. */
 static start_promise *least_wanted(starts *s, const membership *members) {

@@ -94,7 +94,8 @@ bool steering_is_complete(const node_context *node) {
 
 static void reply_with(peer_join_reply *reply, rq_buf *payload, peer_join_result result, const char *text) {
         reply->result = result;
-        (void) rq_buf_append(payload, text, strnlen(text, PEER_TEXT_MAX)); /* without memory the reply has no text */
+        const size_t size = strlen(text);
+        (void) rq_buf_append(payload, text, size < PEER_TEXT_MAX ? size : PEER_TEXT_MAX); /* without memory: no text */
 }
 
 /* Whether this run of a node hasn't been counted yet. A node that was just taken in asks once more,
@@ -489,13 +490,16 @@ static bool follow_addresses(node_context *node, const membership *now, member_c
                 peers_view view = {0};
                 if (id != node->raft_id && !(peers_view_of(node->peers, id, &view) && view.up))
                         continue;
-                member_change_move(now, id, id == node->raft_id ? node->o.config.raft_addr : view.said_addr, change);
-                if (change->verdict != MEMBER_CHANGE_WANTED)
+                const char *said = id == node->raft_id ? node->o.config.raft_addr : view.said_addr;
+                if (strcmp(said, m->raft_addr) == 0)
+                        continue;
+                member_change_move(now, id, said, change);
+                if (change->verdict != MEMBER_CHANGE_WANTED ||
+                    (driver_feature_level(node->driver) < REPLICAS_LEVEL && !membership_is_small(&change->wanted)))
                         continue;
                 if (propose(node, &change->wanted))
                         rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Node \"%s\" has moved from %s to %s",
-                                     m->node_id, m->raft_addr,
-                                     id == node->raft_id ? node->o.config.raft_addr : view.said_addr);
+                                     m->node_id, m->raft_addr, said);
                 return true;
         }
         return false;
@@ -600,7 +604,7 @@ static bool reap(struct steering *s, const membership *now, const bool *alive, u
 }
 
 static void look(struct steering *s, const membership *now, uint64_t now_us) {
-        /* Not cleared: it has 17 kB, and a leader looks 50 times a second. */
+        /* Not cleared: it has 70 kB, and a leader looks 50 times a second. */
         RQ_CLEANUP(rq_freep) member_change *change = malloc(sizeof *change);
         bool alive[MEMBERSHIP_COUNT_MAX];
         if (change == NULL)

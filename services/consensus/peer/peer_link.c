@@ -111,7 +111,8 @@ static rq_err check_header(peer_link *link, const peer_header *header) {
         uint32_t body_max, payload_max;
         if ((header->type == PEER_HELLO) == link->greeted)
                 return RQ_EPROTO; /* HELLO comes first, and once */
-        if (!link->trusted && (uint64_t) header->body_bytes + header->payload_bytes > PEER_GUEST_BYTES_MAX) {
+        if (!link->trusted && header->type != PEER_JOIN_REPLY /* it has all members */ &&
+            (uint64_t) header->body_bytes + header->payload_bytes > PEER_GUEST_BYTES_MAX) {
                 link->problem =
                         "it sent a frame that is too large for a non-member";
                 return RQ_ETOOBIG;

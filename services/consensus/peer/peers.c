@@ -35,12 +35,21 @@ peer_hello peers_hello_for(const peers *p, peer_class class) {
         return hello;
 }
 
-remote *peers_member(const peers *p, raft_id id) {
-        for (size_t i = 0; i < p->member_count; i++)
-                if (p->members[i]->id == id)
-                        return p->members[i];
-        return NULL;
+/* The slot of this member, or the free one that it would get. IDs are random, and odd. */
+static size_t slot_of(const peers *p, raft_id id) {
+        size_t slot = (size_t) (id >> 1) % PEERS_SLOTS;
+        while (p->slots[slot] != NULL && p->slots[slot]->id != id)
+                slot = (slot + 1) % PEERS_SLOTS;
+        return slot;
 }
+
+static void index_members(peers *p) {
+        memset(p->slots, 0, sizeof p->slots);
+        for (size_t i = p->member_count; i > 0; i--)
+                p->slots[slot_of(p, p->members[i - 1]->id)] = p->members[i - 1];
+}
+
+remote *peers_member(const peers *p, raft_id id) { return p->slots[slot_of(p, id)]; }
 
 remote *peers_member_of_disk(const peers *p, const rq_uuid *disk_uuid) {
         for (size_t i = 0; i < p->member_count; i++)
@@ -361,6 +370,7 @@ remote *peers_admit(peers *p, const member *m) {
                 return NULL;
         r->admitted = true;
         p->members[p->member_count++] = r;
+        index_members(p);
         rq_log_info("Node \"%s\" at %s may be a member although this node doesn't list it: listening to it", r->node_id,
                     r->address);
         return r;
@@ -381,6 +391,7 @@ void peers_drop_unnamed(peers *p) {
                 else
                         p->members[kept++] = p->members[i];
         p->member_count = kept;
+        index_members(p);
 }
 
 static bool contains(remote *const *list, size_t count, const remote *r) {
@@ -428,6 +439,7 @@ rq_err peers_set_members(peers *p, const membership *members) {
         }
         memcpy(p->members, list, count * sizeof list[0]);
         p->member_count = count;
+        index_members(p);
         const member *self = membership_find(members, p->id);
         if (self != NULL)
                 peers_set_role(p, self->stays);
@@ -561,11 +573,8 @@ bool peers_view_of(const peers *p, raft_id id, peers_view *ret_view) {
                 ret_view->api_addr = news->api_addr;
                 ret_view->is_up_elsewhere = news->up;
         }
-        for (size_t i = 0; i < (r->snapshot_rides ? PEER_SNAPSHOT : PEER_CLASSES); i++) {
-                const peer_link *link = peers_link_to(r, (peer_class) i);
-                ret_view->queued_bytes += link != NULL ? peer_link_queued_bytes(link) : 0;
-                ret_view->tls |= i == PEER_CONTROL && link != NULL && peer_link_is_tls(link);
-        }
+        const peer_link *link = peers_link_to(r, PEER_CONTROL);
+        ret_view->tls = link != NULL && peer_link_is_tls(link);
         return true;
 }
 

@@ -318,7 +318,6 @@ typedef struct peers_view {
         bool witness;                    /* by the last HELLO that was let in */
         uint64_t since_us;               /* when that state began, monotonic; 0: at the start */
         bool elsewhere;                  /* it was last seen in another cluster, for good: it has promised something */
-        size_t queued_bytes;             /* both connections */
         const char *problem;             /* why it isn't up; "" if nothing is known */
 } peers_view;
 bool peers_view_of(const peers *p, raft_id id, peers_view *ret_view); /* false: no such member */

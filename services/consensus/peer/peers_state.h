@@ -14,6 +14,7 @@
 enum {
         PEERS_PROBLEM_BYTES = 256,
         PEERS_ADMITTED_MAX = 32,
+        PEERS_SLOTS = 4 * MEMBERSHIP_COUNT_MAX,
         PEERS_BULK_QUEUE_BYTES = PEERS_BULK_WINDOW_BYTES + 2 * DRIVER_APPEND_BYTES_MAX,
 };
 
@@ -113,6 +114,7 @@ struct peers {
         peer_listener *listener;    /* NULL: it does not listen */
         remote *members[MEMBERSHIP_COUNT_MAX + PEERS_ADMITTED_MAX];
         size_t member_count;
+        remote *slots[PEERS_SLOTS]; /* the members by ID */
         remote *seeds[PEERS_SEEDS_MAX];
         size_t seed_count;
         remote *former;             /* see peers_look_at(); NULL: nowhere */

@@ -11,7 +11,7 @@ typedef uint64_t raft_id;    /* of a member: its disk, see core/membership.h; 0:
 
 enum {
         RAFT_VOTERS_MAX  = 15, /* of one majority */
-        RAFT_MEMBERS_MAX = 31, /* voters of both majorities and learners */
+        RAFT_MEMBERS_MAX = 128, /* voters of both majorities and learners */
 };
 
 typedef enum raft_role { RAFT_FOLLOWER, RAFT_PRE_CANDIDATE, RAFT_CANDIDATE, RAFT_LEADER } raft_role;

@@ -51,11 +51,17 @@ static bool is_witness(const node_context *node, raft_id id) {
                                                   : peers_view_of(node->peers, id, &view) && view.witness;
 }
 
+/* A large fleet gets fewer heartbeats, so that they cost the leader no more than those of 63 members. */
+static uint64_t fleet_interval_us(const node_context *node) {
+        const uint64_t heartbeats = node_members(node)->count / (MEMBERSHIP_SMALL_COUNT_MAX + 1);
+        return heartbeats < 2 ? 0 : heartbeats * node->o.config.heartbeat_us - node->o.config.heartbeat_us / 2;
+}
+
 static void note_pace(node_context *node, raft_id id) {
         const member *m = node_leads(node) ? node_find_member(node, id) : NULL;
         peers_view view;
         if (m != NULL && !m->voter && peers_view_of(node->peers, id, &view))
-                driver_set_replica(node->driver, id, m->stays, view.contact_interval_us);
+                driver_set_replica(node->driver, id, m->stays, view.contact_interval_us ?: fleet_interval_us(node));
 }
 
 static rq_err receive_sealed(struct replication *rep, const raft_message *message, rq_bytes sealed) {

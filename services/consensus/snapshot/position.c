@@ -66,7 +66,7 @@ static void offer_base(node_context *node, raft_id to) {
         const log_io *io = node->o.io;
         const raft_trail *trail = raft_trail_of(node_raft(node));
         char name[SEGMENT_NAME_BYTES];
-        uint8_t block[SEGMENT_DATA_AT];
+        uint8_t block[SEGMENT_HEADER_MAX];
         segment_header header;
         membership members;
         size_t size;

@@ -227,21 +227,22 @@ static void test_golden_hardstate(void **state) {
 }
 
 /* Three units: entries 11-13 of term 2; 14-15 of term 2; 15-16 of term 3, which replaces one. */
-static rq_buf sample_segment(void) {
+static rq_buf segment_with(rq_bytes members) {
         static const struct { uint64_t first, last, term, durable_up_to; } units[] = {
                 { 11, 13, 2, 4096 }, { 14, 15, 2, 4600 }, { 15, 16, 3, 4600 },
         };
         rq_buf file = {0};
-        assert_int_equal(rq_buf_reserve(&file, 8192), RQ_OK);
-        memset(file.data, 0, 8192);
-        file.size = 8192;
+        const uint64_t data_at = segment_data_at(SEGMENT_HEADER_BYTES + members.size), size = data_at + 4096;
+        assert_int_equal(rq_buf_reserve(&file, size), RQ_OK);
+        memset(file.data, 0, size);
+        file.size = size;
         const segment_header header = {
                 .uuid = segment_uuid, .database_id = test_database, .first_index = 11, .previous_index = 10,
-                .previous_term = 2, .clock_us = 2010, .file_bytes = 8192,
-                .configuration = { .index = 7, .body = rq_bytes_text("who the members are") },
+                .previous_term = 2, .clock_us = 2010, .file_bytes = size,
+                .configuration = { .index = 7, .body = members },
         };
         segment_header_encode(file.data, &header);
-        uint64_t offset = SEGMENT_DATA_AT;
+        uint64_t offset = data_at;
         uint32_t crc = 0;
         for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
                 rq_buf records = {0};
@@ -264,12 +265,13 @@ static rq_buf sample_segment(void) {
         return file;
 }
 
+static rq_buf sample_segment(void) { return segment_with(rq_bytes_text("who the members are")); }
+
 static uint64_t term_of_sample(uint64_t index) { return index < 15 ? 2 : 3; }
 
-static void test_golden_segment(void **state) {
-        rq_buf written = sample_segment(), frozen = golden("segment.v1", &written), problem = {0};
+static void check_golden_segment(const char *name, rq_bytes members) {
+        rq_buf written = segment_with(members), frozen = golden(name, &written), problem = {0};
         log_recovered log = {0};
-        (void) state;
         log_catalog_init(&log.catalog, log_io_kernel(), dir_fd);
         assert_int_equal(written.size, frozen.size);
         assert_memory_equal(written.data, frozen.data, frozen.size);
@@ -281,13 +283,25 @@ static void test_golden_segment(void **state) {
         assert_int_equal(log.clock_us, 3016);
         assert_int_equal(log.configurations.count, 1);
         assert_int_equal(log.configurations.v[0].index, 7);
-        assert_true(rq_bytes_equal(log.configurations.v[0].body, rq_bytes_text("who the members are")));
+        assert_true(rq_bytes_equal(log.configurations.v[0].body, members));
         assert_false(log.torn);
         check_readable(&log, 11, 16, term_of_sample, 33);
         check_readable(&log, 15, 16, term_of_sample, 33);
         log_recovered_done(&log);
         rq_buf_done(&written);
         rq_buf_done(&frozen);
+}
+
+static void test_golden_segment(void **state) {
+        (void) state;
+        check_golden_segment("segment.v1", rq_bytes_text("who the members are"));
+}
+
+static void test_golden_segment_with_a_long_header(void **state) {
+        uint8_t members[SEGMENT_BLOCK_BYTES - SEGMENT_HEADER_BYTES + 1];
+        (void) state;
+        memset(members, 'm', sizeof members);
+        check_golden_segment("segment.v2", rq_bytes_of(members, sizeof members));
 }
 
 static void put_header_crc(rq_buf *file) {
@@ -375,6 +389,8 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_golden_cluster, set_up_folder, tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_golden_hardstate, set_up_folder, tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_golden_segment, set_up_folder, tear_down_folder),
+                cmocka_unit_test_setup_teardown(test_golden_segment_with_a_long_header, set_up_folder,
+                                                tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_remains_of_another_life_are_nothing, set_up_folder,
                                                 tear_down_folder),
                 cmocka_unit_test(test_names),

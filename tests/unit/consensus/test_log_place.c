@@ -120,15 +120,15 @@ static void test_large_records_have_segments_of_their_own(void **state) {
         append(&place, 4, 4, 1, 1, 30 * 1024 * 1024);
         append(&place, 5, 6, 1, 1, 50);
         append(&place, 7, 7, 1, 1,
-               SEGMENT_BYTES - SEGMENT_DATA_AT - UNIT_HEADER_BYTES - RECORD_HEADER_BYTES); /* exactly */
-        append(&place, 8, 8, 1, 1, SEGMENT_BYTES - SEGMENT_DATA_AT - UNIT_HEADER_BYTES - RECORD_HEADER_BYTES + 1);
+               SEGMENT_BYTES - SEGMENT_BLOCK_BYTES - UNIT_HEADER_BYTES - RECORD_HEADER_BYTES); /* exactly */
+        append(&place, 8, 8, 1, 1, SEGMENT_BYTES - SEGMENT_BLOCK_BYTES - UNIT_HEADER_BYTES - RECORD_HEADER_BYTES + 1);
         log_place_close(&place);
         log_recovered log = recover(&f.io, 8);
         assert_int_equal(log.last_index, 8);
         assert_int_equal(log.catalog.segment_count, 4); /* 5 and 6 fit behind 4, up to the end of its last block */
         check_readable(&log, 4, 4, NULL, 30 * 1024 * 1024);
         check_readable(&log, 5, 6, NULL, 50);
-        check_readable(&log, 7, 7, NULL, SEGMENT_BYTES - SEGMENT_DATA_AT - UNIT_HEADER_BYTES - RECORD_HEADER_BYTES);
+        check_readable(&log, 7, 7, NULL, SEGMENT_BYTES - SEGMENT_BLOCK_BYTES - UNIT_HEADER_BYTES - RECORD_HEADER_BYTES);
         log_recovered_done(&log);
 }
 

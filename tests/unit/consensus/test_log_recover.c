@@ -29,7 +29,7 @@ static rq_buf build(uint64_t offsets[UNITS + 1], size_t body_bytes) {
                 offsets[i + 1] = place.offset;
                 rq_buf_done(&records);
         }
-        offsets[0] = SEGMENT_DATA_AT;
+        offsets[0] = SEGMENT_BLOCK_BYTES;
         log_place_close(&place);
         log_recovered_done(&log);
         assert_int_equal(log_io_load(&faults.io, dir_fd, "00000000000000000001.log", SEGMENT_BYTES, &file), RQ_OK);

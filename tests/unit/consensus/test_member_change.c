@@ -152,14 +152,53 @@ static void test_limits(void **state) {
         who = make("n4", 98, false);
         joins(&who);
         assert_int_equal(change.verdict, MEMBER_CHANGE_WANTED);
-        voters(MEMBERSHIP_COUNT_MAX);
+}
+
+static void with_replicas(uint32_t count) {
+        voters(3 + count);
         for (uint32_t i = 3; i < now.count; i++) {
                 now.members[i].voter = false;
                 now.members[i].stays = true;
         }
-        who = make("more", 99, false);
+}
+
+static void test_replicas_leave_room_for_voters(void **state) {
+        member voter = make("voter", 200, false), replica = make("replica", 201, false);
+        (void) state;
+        replica.stays = true;
+        with_replicas(MEMBERSHIP_SMALL_COUNT_MAX - 3);
+        joins_at(REPLICAS_LEVEL - 1, &voter);
+        expect_refused("has 31 members, which is the most until every member runs rq 0.7");
+        with_replicas(MEMBERSHIP_REPLICAS_MAX - 1);
+        joins(&replica);
+        assert_int_equal(change.verdict, MEMBER_CHANGE_WANTED);
+        with_replicas(MEMBERSHIP_REPLICAS_MAX);
+        joins(&replica);
+        expect_refused("has 110 read replicas, which is the most");
+        member_change_demote(&now, alive, "n1", &change);
+        expect_refused("has 110 read replicas, which is the most");
+        joins(&voter);
+        assert_int_equal(change.verdict, MEMBER_CHANGE_WANTED);
+
+        with_replicas(81);
+        for (uint32_t i = 3; i < now.count; i++)
+                memset(now.members[i].raft_addr + strlen(now.members[i].raft_addr), '0', 249);
+        joins(&replica);
+        expect_refused("use shorter ones");
+        joins(&voter);
+        assert_int_equal(change.verdict, MEMBER_CHANGE_WANTED);
+}
+
+static void test_replicas_may_share_an_address(void **state) {
+        member who = make("other", 200, false);
+        (void) state;
+        with_replicas(1);
+        who.stays = true;
+        memcpy(who.raft_addr, now.members[3].raft_addr, sizeof who.raft_addr);
         joins(&who);
-        expect_refused("has 31 members, which is the most");
+        assert_int_equal(change.verdict, MEMBER_CHANGE_WANTED);
+        joins_at(REPLICAS_LEVEL - 1, &who);
+        expect_refused("at the same address");
 }
 
 static void removes(const char *node_id) { member_change_remove(&now, alive, node_id, &change); }
@@ -343,6 +382,8 @@ int main(void) {
                 cmocka_unit_test(test_a_learner_that_was_wiped_is_replaced_at_once),
                 cmocka_unit_test(test_a_taken_address),
                 cmocka_unit_test(test_limits),
+                cmocka_unit_test(test_replicas_leave_room_for_voters),
+                cmocka_unit_test(test_replicas_may_share_an_address),
                 cmocka_unit_test(test_who_leaves),
                 cmocka_unit_test(test_the_quorum_is_kept),
                 cmocka_unit_test(test_who_is_promoted),

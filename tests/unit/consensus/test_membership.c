@@ -79,10 +79,11 @@ static void test_limits(void **state) {
         (void) state;
         assert_int_equal(membership_encode(&m, &body), RQ_EINVAL);
         for (uint32_t i = 0; i < m.count; i++) {
-                memset(m.members[i].node_id, 'n', 39);
-                memset(m.members[i].raft_addr, 'a', 39);
+                memset(m.members[i].node_id, 'n', 114);
+                memset(m.members[i].raft_addr, 'a', 115);
         }
         assert_int_equal(membership_encode(&m, &body), RQ_OK);
+        assert_false(membership_is_small(&m));
         memset(m.members[0].raft_addr, 'a', 255);
         assert_int_equal(membership_encode(&m, &body), RQ_ETOOBIG);
         m.count = 0;

@@ -632,7 +632,7 @@ static void test_founding_goes_on_with_an_empty_segment(void **state) {
                 .first_index = 1,
                 .file_bytes = SEGMENT_BYTES,
         };
-        uint8_t block[SEGMENT_DATA_AT] = {0};
+        uint8_t block[SEGMENT_BLOCK_BYTES] = {0};
         (void) state;
         int fd = open(dir, O_RDONLY | O_DIRECTORY);
         int file = openat(fd, "00000000000000000001.log", O_CREAT | O_RDWR, 0600);
