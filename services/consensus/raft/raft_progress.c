@@ -34,6 +34,7 @@ static void stream(raft *r, raft_peer *p) {
         uint64_t bytes = p->probe_bytes;
         forget_flights(p);
         p->state = RAFT_STREAM;
+        p->rejected_last = 0;
         p->progress_us = r->now_us;
         p->next = p->match + 1;
         if (last > p->match)
@@ -48,12 +49,15 @@ static void probe_from(raft *r, raft_peer *p, raft_index next) {
         raft_progress_check_base(r, p);
 }
 
-/* The entry that the next append follows. A repeated probe follows the entries of the first one. */
-static raft_index last_sent(const raft_peer *p) { return raft_max(p->next - 1, p->probe_last); }
+/* The entry that the next append follows. A repeated probe follows the entries of the first one, unless its rejection
+ * would look like that of an earlier append. */
+static raft_index last_sent(const raft_peer *p) {
+        return p->probe_last > raft_max(p->rejected_last, p->match) ? p->probe_last : p->next - 1;
+}
 
 /* A new leader, or a new member. */
 void raft_progress_begin(raft *r, raft_peer *p) {
-        p->match = 0;
+        p->match = p->rejected_last = 0;
         p->commit_wanted = p->commit_sent = 0;
         p->since_us = r->now_us;
         p->contact_us = 0;
@@ -75,9 +79,12 @@ void raft_progress_link_lost(raft *r, raft_peer *p) {
         if (p->state == RAFT_SNAPSHOT)
                 return;
         /* Only one of its connections may have broken, and what was on its way may have arrived. */
-        const raft_index next = last_sent(p) + 1;
-        probe_from(r, p, next);
-        p->probe_empty = next > p->match + 1;
+        if (p->probe_last != 0) {
+                p->progress_us = 0; /* the probe is repeated at once */
+                return;
+        }
+        probe_from(r, p, p->next);
+        p->probe_empty = p->next > p->match + 1;
 }
 
 void raft_progress_snapshot_done(raft *r, raft_peer *p, raft_index index) {
@@ -115,12 +122,14 @@ void raft_progress_rejected(raft *r, raft_peer *p, const raft_message *m) {
         if (index <= p->match || index > last_sent(p))
                 return;
         if (p->state == RAFT_STREAM) {
+                p->rejected_last = last_sent(p);
                 probe_from(r, p, p->match + 1); /* one of the stream was lost */
                 return;
         }
         const bool is_last = index + 1 == p->next || (p->probe_repeated && index == p->probe_last);
         if (p->state != RAFT_PROBE || !p->probe_sent || !is_last)
                 return;
+        p->rejected_last = raft_max(p->rejected_last, last_sent(p));
         raft_index hint = raft_min(m->append_reply.hint_index, index - 1);
         probe_from(r, p, raft_trail_fit(&r->trail, hint, m->append_reply.hint_term) + 1);
 }
