@@ -25,12 +25,13 @@ import edn
 import load
 import power
 import published
+import replica
 import rolling
 from cluster_nodes import Cluster, Refused
 from durability.disks import Disks
 from nemesis import Clocks
 from report import write_report
-from rqnode import HttpFailure, NodeError, exit_on_sigterm
+from rqnode import HttpFailure, Node, NodeError, exit_on_sigterm
 from rqproxy import Proxy
 from security import Security
 from trial import Trial
@@ -46,6 +47,7 @@ def arguments():
     parser.add_argument("--rqlited", metavar="PATH", help="try rqlite instead, with the workloads that it has")
     parser.add_argument("--nodes", type=int, choices=(1, 3, 4, 5), default=3)
     parser.add_argument("--witness", action="store_true", help="the last of three nodes is a witness")
+    parser.add_argument("--replica", action="store_true", help="add a read replica with clients of its own, 600 ms away on a 1 Mbit/s link that fails at times")
     parser.add_argument("--seconds", type=float, default=3600, help="of faults (default: an hour)")
     parser.add_argument("--faults", type=int, help="so many faults, however long they take")
     parser.add_argument("--hold", type=float, default=8, help="seconds that a fault lasts at most")
@@ -89,10 +91,12 @@ def arguments():
         parser.error("--upgrade and the operation `members` need three or more nodes")
     if args.witness and (args.nodes != 3 or args.rqlited):
         parser.error("--witness is for three nodes of rq")
+    if args.replica and (args.rqlited or args.upgrade or "members" in args.operations or not set(args.workloads) & set(replica.WORKLOADS)):
+        parser.error("--replica needs one of the workloads %s, and excludes --rqlited, --upgrade and the operation `members`" % ", ".join(replica.WORKLOADS))
     has_long_writes = "long-writes" in args.operations
     if has_long_writes and not bad_writes.has_compiler():
         parser.error("the operation `long-writes` needs a C compiler")
-    most_clients = 98 - concurrency.CLIENTS - args.nodes * has_long_writes
+    most_clients = 98 - concurrency.CLIENTS - args.nodes * has_long_writes - (args.nodes + replica.CLIENTS) * args.replica
     if not 0 < args.clients <= most_clients:
         parser.error("--clients: 1 to %d" % most_clients)
     if not os.access(args.server, os.X_OK):
@@ -114,11 +118,11 @@ def set_up(args, stack, skipped):
     folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="rqprove-", dir=args.dir))
     network = disks = clocks = None
     if can("faults of network, disks and power", None if cluster_net.inside() else "--no-network" if args.no_network else cluster_net.missing()):
-        network = (cluster_net.PoorNetwork if can("poor links", cluster_net.poor_links_missing()) else cluster_net.Network)(args.nodes)
+        network = (cluster_net.PoorNetwork if can("poor links", cluster_net.poor_links_missing()) else cluster_net.Network)(args.nodes + args.replica)
         forgetful = not args.no_power and can("power cuts", power.missing())
         disks = power.ForgetfulDisks(args.nodes, args.dir) if forgetful else Disks(1, args.dir)
         stack.callback(disks.remove)
-    security = Security(folder, [network.host(i) for i in range(args.nodes)] if network else [], args.tls, args.access)
+    security = Security(folder, [network.host(i) for i in range(network.size)] if network else [], args.tls, args.access)
     flags = list(security.node_flags)
     compiles = not args.rqlited and can("moving clocks, and writes that end stores", None if bad_writes.has_compiler() else "needs a C compiler")
     if compiles:
@@ -136,14 +140,20 @@ def set_up(args, stack, skipped):
     proxy = Proxy(args.rqd, map(security.url, cluster[:args.nodes - args.witness]), args.dir, security.proxy_flags) if args.proxy else None
     if proxy:
         stack.callback(proxy.kill_tree)
-    for server in filter(None, (*cluster, proxy)):
+    site = None
+    if args.replica and can("a distant replica", None if isinstance(network, cluster_net.PoorNetwork) else "needs poor links"):
+        joins = ["-raft-non-voter", "-join", ",".join(node.raft_address() for node in cluster)]
+        site = replica.Replica(Node(args.server, args.dir, [*args.flag, *flags, *joins], "r1", network.host(args.nodes), network.ports(), network.prefix(args.nodes)),
+                               network, args.seed)
+        stack.callback(site.node.kill_tree)
+    for server in filter(None, (*cluster, proxy, site and site.node)):
         security.apply(server)
     upgrade = None
     if args.upgrade:
         old = rolling.old_programs()
         if can("a rolling upgrade", None if old else "this clone lacks the commit of version " + rolling.VERSION):
             upgrade = rolling.Upgrade(cluster, os.path.join(old, "rqd"))
-    return Trial(args, cluster, disks, clocks, proxy, upgrade)
+    return Trial(args, cluster, disks, clocks, proxy, upgrade, site)
 
 
 def conclude(args, trial, skipped):
@@ -161,7 +171,7 @@ def conclude(args, trial, skipped):
     command = shlex.join(["tests/prove", *sys.argv[1:], *(["--seed", str(args.seed)] if "--seed" not in sys.argv else [])])
     write_report(os.path.join(out, "report.html"), trial, " ".join(version.split()[:2]), command, verdicts, skipped)
     print("seed %d; the report and the histories: %s" % (args.seed, os.path.join(out, "report.html")))
-    for node in filter(None, (*trial.cluster, trial.proxy)):
+    for node in filter(None, (*trial.cluster, trial.proxy, trial.replica and trial.replica.node)):
         shutil.copy(node.log_path, os.path.join(out, node.node_id + ".log"))
 
 
@@ -196,6 +206,8 @@ def main():
         conclude(args, trial, skipped)
     if trial.proxy:
         trial.proxy.remove()
+    if trial.replica:
+        trial.replica.node.remove()
     if trial.tally.failed:
         trial.cluster.dump_logs()
         print("seed %d, data kept in %s" % (args.seed, " ".join(node.work_dir for node in trial.cluster)))

@@ -30,6 +30,7 @@ CHECKED = {
     "backups": "a backup is the state at its index, with every write acknowledged before it",
     "restores": "a restored database equals its backup",
     "tokens": "a token works until it is revoked, and never afterwards",
+    "replica": "a distant read replica serves requests, and ends with the voters' rows",
     "members": "a removed node is no member; a replaced one becomes a voter",
     "upgrade": "the feature level rises when the last node is upgraded, and no earlier",
     "databases": "no acknowledged database is lost; a fork equals its source at the fork's index",

@@ -51,13 +51,14 @@ def compare_dumps(dumps):
 
 
 class Trial:
-    def __init__(self, args, cluster, disks, clocks, proxy, upgrade):
+    def __init__(self, args, cluster, disks, clocks, proxy, upgrade, replica):
         self.args = args
         self.cluster = cluster
         self.full = cluster[:len(cluster) - args.witness]     # the nodes that have a database and take requests
         self.disks = disks
         self.clocks = clocks
         self.proxy = proxy
+        self.replica = replica
         self.tally = Tally()
         self.rng = random.Random(args.seed)
         self.surprises = Counter()
@@ -125,6 +126,8 @@ class Trial:
         self.prober = load.Worker(args.clients, shared, args.seed)
         readers = [Reader(args.clients + 1 + i, shared, args.seed) for i in range(len(self.full) if self.long_writes else 0)]
         default.workers = [*workers(default, shared, 0, args.clients - args.proxy, args.proxy, args.seed), *readers, self.prober]
+        if self.replica:
+            default.workers += self.replica.join(shared, args.clients + 1 + len(self.full), args.seed)
         for i, tenant in enumerate(named, 1):
             # Clients of different databases have the same numbers, and so send the same idempotency keys.
             tenant.workers = workers(tenant, tenant.prepare(args, self.surprises, *more), 2 * len(self.full) - 1,
@@ -135,7 +138,7 @@ class Trial:
 
     def operators(self):
         """The clients other than those of the workloads. Each has start(), stop(), summary() and the event `quit`."""
-        return [one for one in (self.concurrency, self.long_writes, self.backups, self.tokens, self.lifecycle) if one]
+        return [one for one in (self.concurrency, self.long_writes, self.backups, self.tokens, self.lifecycle, self.replica) if one]
 
     def history(self):
         return [op for tenant in self.tenants for op in tenant.history()]
@@ -293,7 +296,7 @@ class Trial:
 
     def check_operations(self):
         """Also after a trial that has stopped early, since these problems may be the cause."""
-        found = {name: part.problems for name, part in (("members", self.members), ("upgrade", self.upgrade), ("concurrency", self.concurrency)) if part}
+        found = {name: part.problems for name, part in (("members", self.members), ("upgrade", self.upgrade), ("concurrency", self.concurrency), ("replica", self.replica)) if part}
         found |= self.backups.findings() if self.backups else {}
         found |= {"tokens": self.tokens.findings()} if self.tokens else {}
         for name, problems in found.items():
@@ -319,7 +322,7 @@ class Trial:
 
     def check_logs(self):
         differed = {one.victim for one in self.nemesis.differing}
-        for node in self.cluster:
+        for node in (*self.cluster, *([self.replica.node] if self.replica else [])):
             with open(node.log_path, errors="replace") as f:
                 said = f.read().splitlines()
             lines = [l for l in said if NEVER_ON_ITS_OWN.search(l) and not ("rq-store" in l and "SIGABRT" in l and self.nemesis.count["bad write"])
@@ -361,6 +364,8 @@ class Trial:
             tenant.rows = self.same_content(tenant, "in the end")
         if all(tenant.rows for tenant in self.tenants):
             self.check_history()
+        if self.replica and self.tenants[0].rows:
+            self.replica.verify(self.tenants[0].rows)
         if self.lifecycle:
             self.lifecycle.verify("in the end")
         if self.proxy:

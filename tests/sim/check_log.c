@@ -9,6 +9,7 @@
 void checks_done(checks *c) {
         rq_table_done(&c->chains);
         rq_table_done(&c->votes);
+        rq_table_done(&c->heartbeats);
         for (size_t at = 0; at < c->retired.size; at += sizeof(sim_node))
                 rq_buf_done(&((sim_node *) (void *) (c->retired.data + at))->shadow);
         rq_buf_done(&c->retired);

@@ -40,6 +40,9 @@ void check_result(world *w, uint64_t number, const sim_request *r, bool counts) 
                            (unsigned long) r->index, (unsigned long) r->value);
         if (!counts || r->index >= r->floor)
                 return;
+        if (r->freshness_us != 0)
+                world_fail(w, "links", "strict read %lu on node %u saw index %lu instead of %lu",
+                           (unsigned long) number, r->node, (unsigned long) r->index, (unsigned long) r->floor);
         if (r->level == DRIVER_READ_WEAK)
                 w->clients.stale_weak_reads++;
         /* A lease holds as long as clocks are no worse than it allows for, and they aren't. */

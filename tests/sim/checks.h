@@ -36,6 +36,7 @@ typedef struct checks {
         rq_buf committed;        /* committed_entry; index 1 is the first */
         rq_buf leaders;          /* leader_of_term */
         rq_table votes;          /* (voter, term) -> candidate: what was said */
+        rq_table heartbeats;     /* (nodes, term, round) -> the leader's commit index when it sent that */
         rq_buf configurations;   /* known_configuration: all that were ever in a log */
         uint64_t configuration;  /* chain of the one that was committed last */
         uint64_t leader_changes;
@@ -124,6 +125,11 @@ void check_requests_at_end(world *w);
 /* check_reads.c: linearizable by the order of the log and of real time. counts: somebody has waited. */
 void check_horizon(world *w, uint64_t number, const sim_request *r, uint64_t database, raft_index bound);
 void check_result(world *w, uint64_t number, const sim_request *r, bool counts);
+
+/* check_links.c: no entry arrives twice; what a read with freshness_strict must see if it is asked now. */
+void check_heartbeat_sent(world *w, sim_node *n, const raft_message *m);
+void check_arrived(world *w, sim_node *n, const raft_message *m);
+raft_index check_strict_floor(const world *w, const sim_node *n, uint64_t freshness_us);
 
 /* check_bounds.c: memory and windows. */
 void check_append_sent(world *w, sim_node *n, const raft_message *m);

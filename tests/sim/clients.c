@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/checksum.h"
 #include "ports/ports.h"
 
 enum { CLIENTS_WHEN_HEALED = 12 }; /* more may keep the connections so busy that who is behind stays there */
@@ -66,6 +67,8 @@ static void send_request(world *w, sim_node *n, uint64_t number, const sim_reque
         propose.step_budget = 1;
         propose.timeout_us = read.timeout_us = w->tuning.timeout_us * w->tuning.pace; /* by the node's own clock */
         read.level = levels[r->level];
+        read.freshness_us = r->freshness_us * w->tuning.pace;
+        read.freshness_strict = r->freshness_us != 0;
         if (r->write)
                 port_gateway_send(w, n, IPC_PROPOSE, number, &propose.base,
                                   rq_bytes_of(payload, REQUEST_BYTES + world_random(w, w->tuning.body_bytes)));
@@ -83,6 +86,11 @@ uint64_t clients_ask(world *w, unsigned node_number, bool write, driver_read_lev
                 .floor = c->seen,
         };
         store_named_floors(w, new.named_floors);
+        const uint64_t dice = rq_hash_mix(w->o.seed, c->requests.size);
+        if (!write && level == DRIVER_READ_LINEARIZABLE && client != CLIENT_NONE && dice % 3 == 0) {
+                new.freshness_us = w->tuning.heartbeat_us << dice / 3 % 8;
+                new.floor = check_strict_floor(w, n, new.freshness_us);
+        }
         rq_assert(rq_buf_append(&c->requests, &new, sizeof new) >= 0);
         uint64_t number = c->requests.size / sizeof new;
         c->pending++;

@@ -24,6 +24,7 @@ typedef enum request_state {
 typedef struct sim_request {
         bool write;
         driver_read_level level;   /* of a read */
+        uint64_t freshness_us;     /* of a read with freshness_strict; 0: it has none */
         uint8_t node, place;       /* register */
         uint32_t client;           /* CLIENT_NONE: asked by the world */
         request_state state;

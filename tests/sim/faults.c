@@ -133,6 +133,17 @@ static void cut(world *w, unsigned from, unsigned to) {
         plan_heal_cut(w, from, to);
 }
 
+/* At a site, one direction of the whole uplink fails. */
+static void cut_one_way(world *w, const sim_node *n) {
+        if (n->uplink.one_way_us == 0) {
+                cut(w, n->number, (unsigned) world_random(w, w->node_count));
+                return;
+        }
+        const bool is_inward = world_chance(w, 500);
+        for (unsigned i = 0; i < w->node_count; i++)
+                cut(w, is_inward ? i : n->number, is_inward ? n->number : i);
+}
+
 static void split(world *w, bool bridge) {
         unsigned side[WORLD_NODES_MAX];
         for (unsigned i = 0; i < w->node_count; i++)
@@ -362,7 +373,7 @@ static void inflict(world *w, fault kind) {
                 break;
         case FAULT_STOP: node_stop(w, n); break;
         case FAULT_PAUSE: pause_node(w, n); break;
-        case FAULT_CUT_ONE_WAY: cut(w, n->number, (unsigned) world_random(w, w->node_count)); break;
+        case FAULT_CUT_ONE_WAY: cut_one_way(w, n); break;
         case FAULT_ISOLATE: isolate(w, n); break;
         case FAULT_SPLIT: split(w, false); break;
         case FAULT_BRIDGE: split(w, true); break;
@@ -415,6 +426,7 @@ void faults_heal(world *w) {
         world_trace(w, (trace_record) { .event = TRACE_HEAL, .node = TRACE_NOBODY, .peer = TRACE_NOBODY });
         memset(w->faults.stall_until_us, 0, sizeof w->faults.stall_until_us);
         memset(w->net.slow_us, 0, sizeof w->net.slow_us);
+        sites_heal(w);
         for (unsigned i = 0; i < w->node_count; i++) {
                 sim_node *n = w->nodes[i];
                 for (unsigned k = 0; k < w->node_count; k++)

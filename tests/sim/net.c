@@ -110,7 +110,8 @@ void net_unplug(world *w, sim_node *n) {
 
 static void deliver_in_order(world *w, connection *c, net_side from, packet *take) {
         net_end *end = &c->ends[from];
-        const uint64_t at_us = w->now_us + latency(w, c) + take->size / 100; /* 100 MB/s */
+        const uint64_t at_us = w->now_us + latency(w, c) + take->size / 100 + /* 100 MB/s */
+                               sites_transit_us(w, end->node, c->ends[!from].node, take->size);
         if (end->last_at_us < at_us)
                 end->last_at_us = at_us;
         plan(w, end->last_at_us - w->now_us, EVENT_PACKET, c, !from, take);
@@ -212,7 +213,7 @@ connection *net_connect(world *w, unsigned from, unsigned to) {
         rq_assert(to < w->node_count);
         *c = (connection) { .number = ++w->net.last_number,
                             .ends = { { .node = from, .is_open = true }, { .node = to } } };
-        plan(w, latency(w, c), EVENT_CONNECT, c, NET_ACCEPTOR, NULL);
+        plan(w, latency(w, c) + sites_transit_us(w, from, to, 0), EVENT_CONNECT, c, NET_ACCEPTOR, NULL);
         return c;
 }
 
@@ -221,7 +222,7 @@ void net_on_connect(world *w, const event *e) {
         const sim_node *target = w->nodes[e->node];
         if (c == NULL || c->is_broken)
                 return;
-        if (is_cut(w, c, NET_DIALER) || is_cut(w, c, NET_ACCEPTOR) || target->unplugged) {
+        if (is_cut(w, c, NET_DIALER) || is_cut(w, c, NET_ACCEPTOR) || target->unplugged || target->uplink.has_nat) {
                 plan(w, RETRY_US / 2 + world_random(w, RETRY_US), EVENT_CONNECT, c, NET_ACCEPTOR, NULL);
                 return;
         }

@@ -8,6 +8,7 @@
 #include "disk.h"
 #include "service.h"
 #include "shadow.h"
+#include "sites.h"
 #include "store.h"
 
 typedef struct world world;
@@ -22,6 +23,7 @@ typedef struct sim_node {
         store store;
         uint64_t clock_base_us, clock_ppm;
         int64_t wall_offset_us;
+        uplink uplink;
         bool unplugged;              /* after a power cut, it doesn't even refuse connections */
         bool broken;                 /* its disk can't be used again */
         bool rotten;                 /* a bit of its disk has changed by itself */
@@ -66,6 +68,11 @@ typedef struct sim_node {
         raft_index seen_commit;
         raft_role seen_role;
         raft_term seen_term;
+        struct {                     /* by this driver: check_links.c */
+                raft_index commit, append_last;
+                raft_term append_term;
+                uint64_t at_us;
+        } heard;
         bool rebasing;               /* the log was being reset to begin after ... */
         raft_index rebase_index;
         raft_term rebase_term;

@@ -90,6 +90,7 @@ static bool is_listed_by_another(const world *w, const sim_node *n) {
 }
 
 void preformed_on_tick(world *w) {
+        sites_enroll(w);
         for (unsigned i = 0; i < w->node_count; i++) {
                 sim_node *n = w->nodes[i];
                 if (node_runs(n) && node_is_removed(node_parts(n)->node) && is_listed_by_another(w, n)) {

@@ -99,7 +99,7 @@ void store_on_horizon(world *w, sim_node *n, uint64_t token, rq_bytes packed) {
         for (size_t i = 0; i < n->store.reads.size / sizeof *list; i++) {
                 const sim_request *r = clients_request(w, list[i].request);
                 if (list[i].number > token || list[i].link_number != n->store.link.number ||
-                    r->level == DRIVER_READ_STRONG || list[i].index <= body->bound)
+                    r->level == DRIVER_READ_STRONG || r->freshness_us != 0 || list[i].index <= body->bound)
                         continue;
                 check_horizon(w, list[i].request, r, body->database, body->bound);
                 if (body->database != 0)

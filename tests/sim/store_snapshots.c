@@ -216,6 +216,8 @@ static void on_chunk(world *w, sim_node *n, const Rq__SnapshotChunk *m, rq_bytes
         store_in *in = &n->store.in;
         if (!in->on || m->session != in->session || in->committing || in->staged)
                 return;
+        if (m->offset < in->offset && w->o.mode != WORLD_WILD)
+                world_fail(w, "links", "node %u gets the chunk at %lu twice", n->number, (unsigned long) m->offset);
         if (m->offset != in->offset || rq_crc32c(0, data.data, data.size) != m->crc) {
                 tell(n);
                 return;

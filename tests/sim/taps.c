@@ -89,6 +89,7 @@ TAP(driver_restored, rq_err, driver *d) {
 
 TAP(driver_free, driver *, driver *d) {
         node_current()->driver = NULL;
+        memset(&node_current()->heard, 0, sizeof node_current()->heard);
         return __real_driver_free(d);
 }
 
@@ -103,6 +104,8 @@ TAP(driver_receive, rq_err, driver *d, const raft_message *message, rq_bytes rec
         const rq_err r = __real_driver_receive(d, message, records, now_us);
         if (watched() != NULL)
                 check_received(world_running(), watched(), message, r);
+        if (watched() != NULL && r >= 0)
+                check_arrived(world_running(), watched(), message);
         return r;
 }
 
@@ -159,6 +162,8 @@ TAP(peers_send, rq_err, peers *p, const raft_message *message) {
         trace_message(message->to, message, false);
         if (watched() != NULL)
                 check_sent(world_running(), watched(), message);
+        if (watched() != NULL && message->type == RAFT_MSG_HEARTBEAT)
+                check_heartbeat_sent(world_running(), watched(), message);
         return __real_peers_send(p, message);
 }
 

@@ -152,6 +152,7 @@ static void build(world *w) {
         w->trace.out = w->o.trace_out;
         tune(w);
         faults_choose(w);
+        const unsigned site_count = sites_tune(w);
         if (world_chance(w, 700)) /* much of what goes wrong goes wrong early */
                 w->o.steps = w->o.steps / 10 + world_random(w, w->o.steps / 3 + 1);
         w->founder_count = w->o.nodes != 0 ? w->o.nodes : counts[world_random(w, 3)];
@@ -161,8 +162,10 @@ static void build(world *w) {
                 w->node_count++;
         else if (w->faults.weights[FAULT_CONFIGURE] > 0 || w->o.mode == WORLD_LIFE)
                 w->node_count += (unsigned) world_random(w, 3);
+        w->node_count += site_count;
         for (unsigned i = 0; i < w->node_count; i++)
                 w->nodes[i] = node_new(w, i);
+        sites_build(w, site_count);
         (w->o.mode == WORLD_LIFE ? operator_start : preformed_create)(w);
         for (unsigned i = 0; i < w->node_count; i++) {
                 store_start(w, w->nodes[i]);

@@ -172,7 +172,7 @@ class PoorNetwork(Network):
     """With links between the nodes that lose and delay; the test's own requests pass as they are."""
 
     def __init__(self, size):
-        self._taps = []
+        self._taps, self._distant = [], set()
         self._hub = self._open_tap("rqbr", _mac(HUB))
         super().__init__(size)
         fds = [*self._taps, self._hub]
@@ -210,11 +210,18 @@ class PoorNetwork(Network):
             os.close(its)
 
     def poor(self, loss=0.0, one_way_ms=0.0, jitter_ms=0.0):
-        """From now on, between all nodes, in each direction."""
-        for a in range(self.size):
-            for b in range(self.size):
-                if a != b:
-                    self._wire.stdin.write(b"%d %d %d %d %d\n" % (a, b, round(1000 * loss), 1000 * one_way_ms, 1000 * jitter_ms))
+        """From now on, between all nodes but the distant ones, in each direction."""
+        near = [i for i in range(self.size) if i not in self._distant]
+        self._tell((a, b, loss, one_way_ms, jitter_ms, 0) for a in near for b in near if a != b)
+
+    def distant(self, i, one_way_ms, bytes_per_s, outward_loss=0.0, inward_loss=0.0):
+        """From now on, between this node and each other one. Up to a second's worth of frames wait for the rate limit."""
+        self._distant.add(i)
+        self._tell((a, b, loss, one_way_ms, 0, bytes_per_s) for k in range(self.size) if k != i for a, b, loss in ((i, k, outward_loss), (k, i, inward_loss)))
+
+    def _tell(self, ways):
+        self._wire.stdin.write(b"".join(b"%d %d %d %d %d %d\n" % (a, b, round(1000 * loss), 1000 * one_way_ms, 1000 * jitter_ms, rate)
+                                        for a, b, loss, one_way_ms, jitter_ms, rate in ways))
         self._wire.stdin.flush()
 
     def close(self):

@@ -4,7 +4,7 @@
  *
  * Arguments: descriptors of the devices, in the order of their numbers; a frame to 02:00:00:00:00:NN goes to number
  * NN - 1, to :fe to the last one, a multicast to all. Commands on standard input, one a line:
- *   FROM TO LOSS DELAY JITTER     loss in 1/1000, times in us; order is kept
+ *   FROM TO LOSS DELAY JITTER RATE     loss in 1/1000, times in us, bytes a second (0: unlimited); order is kept
  * Ends with its standard input. */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -17,7 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { DEVICES_MAX = 17, FRAME_BYTES_MAX = 2048, QUEUE_FRAMES_MAX = 4096 };
+enum { DEVICES_MAX = 17, FRAME_BYTES_MAX = 2048, QUEUE_FRAMES_MAX = 4096,
+       QUEUE_US_MAX = 1000000 /* of waiting for a limited rate */ };
 
 typedef struct frame {
         struct frame *next;
@@ -27,10 +28,10 @@ typedef struct frame {
 } frame;
 
 typedef struct way {
-        unsigned loss, delay_us, jitter_us;
+        unsigned loss, delay_us, jitter_us, rate;
         frame *first, **end;
         unsigned count;
-        uint64_t last_due_us;
+        uint64_t last_due_us, busy_until_us;
 } way;
 
 static int device_count, fds[DEVICES_MAX];
@@ -51,16 +52,18 @@ static void forward(int from, int to, const uint8_t *data, size_t size) {
         way *w = &ways[from][to];
         if (w->loss > 0 && (unsigned) (rand() % 1000) < w->loss)
                 return;
-        if (w->delay_us == 0 && w->jitter_us == 0 && w->first == NULL) {
+        if (w->delay_us == 0 && w->jitter_us == 0 && w->rate == 0 && w->first == NULL) {
                 send_frame(to, data, size);
                 return;
         }
-        if (w->count >= QUEUE_FRAMES_MAX)
+        const uint64_t at_us = now_us(), begin_us = w->busy_until_us > at_us ? w->busy_until_us : at_us;
+        if (w->count >= QUEUE_FRAMES_MAX || begin_us - at_us > QUEUE_US_MAX)
                 return;
+        w->busy_until_us = begin_us + (w->rate > 0 ? size * 1000000 / w->rate : 0);
         frame *f = malloc(sizeof *f + size);
         if (f == NULL)
                 return;
-        uint64_t due_us = now_us() + w->delay_us + (w->jitter_us > 0 ? (uint64_t) rand() % w->jitter_us : 0);
+        uint64_t due_us = w->busy_until_us + w->delay_us + (w->jitter_us > 0 ? (uint64_t) rand() % w->jitter_us : 0);
         f->due_us = w->last_due_us = due_us > w->last_due_us ? due_us : w->last_due_us;
         f->next = NULL;
         f->size = size;
@@ -120,12 +123,13 @@ static bool obey(void) {
         char *line = text, *end;
         while ((end = strchr(line, '\n')) != NULL) {
                 int from, to;
-                unsigned loss, delay_us, jitter_us;
-                if (sscanf(line, "%d %d %u %u %u", &from, &to, &loss, &delay_us, &jitter_us) == 5 && from >= 0 &&
-                    to >= 0 && from < device_count && to < device_count) {
+                unsigned loss, delay_us, jitter_us, rate;
+                if (sscanf(line, "%d %d %u %u %u %u", &from, &to, &loss, &delay_us, &jitter_us, &rate) == 6 &&
+                    from >= 0 && to >= 0 && from < device_count && to < device_count) {
                         ways[from][to].loss = loss;
                         ways[from][to].delay_us = delay_us;
                         ways[from][to].jitter_us = jitter_us;
+                        ways[from][to].rate = rate;
                 }
                 line = end + 1;
         }
