@@ -1,6 +1,7 @@
 #include "compare/source_check.h"
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "context/origin.h"
 #include "log/log_fields.h"
@@ -39,11 +40,13 @@ struct source_check {
         uint64_t compared_ids; /* survey.current_ids when the last comparison began */
         raft_id receiver;      /* the last survey.receiver, and when it was last connected */
         uint64_t receiver_us;
+        uint32_t needy;        /* survey.needy of the last step */
 };
 
 /* The other members that have a store. */
 typedef struct survey {
         const member *receiver; /* one that needs a snapshot; NULL: none does */
+        uint32_t needy;         /* those that need one, connected or not */
         uint32_t current;       /* those that follow the log, and so can compare */
         uint64_t current_ids;   /* their ids, combined by XOR */
         bool can_commit;        /* the pieces of a comparison are entries of the log */
@@ -64,6 +67,7 @@ static survey survey_members(const struct source_check *s, const membership *m) 
                                    raft_progress_of(node_raft(s->node), id, &progress);
                 voters += one->voter;
                 acknowledging += one->voter && (id == s->node->raft_id || (is_up && progress.state != RAFT_SNAPSHOT));
+                found.needy += !one->witness && snapshot_sends_is_needed(s->snapshot_sends, id);
                 if (!is_up || one->witness)
                         continue;
                 if (follows_log(s, id)) {
@@ -156,6 +160,9 @@ static check_state next_state(struct source_check *s, const membership *m) {
         /* Without these, waiting for a comparison would keep the cluster from recovering. */
         const bool can_compare = found.current > 0 && found.can_commit && !stuck_is_here(s->stuck) &&
                                  !s->node->store.full;
+        /* A slow copy takes hours, and its verdict doesn't hold for those that come meanwhile. */
+        if (RQ_TAKE(s->needy, found.needy) < found.needy && s->state == CHECK_PASSED)
+                s->state = CHECK_NONE;
         if (s->state == CHECK_DISPUTED && has_other_database(s, m)) {
                 const bool is_due = found.current_ids != s->compared_ids ||
                                     rq_clock_mono_us() - s->disputed_us >= RECHECK_US;
