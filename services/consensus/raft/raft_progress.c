@@ -34,7 +34,6 @@ static void stream(raft *r, raft_peer *p) {
         uint64_t bytes = p->probe_bytes;
         forget_flights(p);
         p->state = RAFT_STREAM;
-        p->rejected_last = 0;
         p->progress_us = r->now_us;
         p->next = p->match + 1;
         if (last > p->match)
@@ -70,7 +69,13 @@ void raft_progress_begin(raft *r, raft_peer *p) {
 void raft_progress_check_base(raft *r, raft_peer *p) {
         if (p->state == RAFT_SNAPSHOT || p->next > r->trail.base_index)
                 return;
+        const raft_index probe_last = p->probe_last;
         forget_flights(p);
+        if (probe_last != 0 && probe_last >= r->trail.base_index) { /* what it needs may be on its way */
+                p->next = probe_last + 1;
+                p->probe_empty = true;
+                return;
+        }
         p->state = RAFT_SNAPSHOT;
 }
 
@@ -122,6 +127,8 @@ void raft_progress_rejected(raft *r, raft_peer *p, const raft_message *m) {
         if (index <= p->match || index > last_sent(p))
                 return;
         if (p->state == RAFT_STREAM) {
+                if (index <= p->rejected_last)
+                        return;
                 p->rejected_last = last_sent(p);
                 probe_from(r, p, p->match + 1); /* one of the stream was lost */
                 return;
@@ -142,6 +149,8 @@ void raft_progress_heard(raft *r, raft_peer *p, raft_index index) {
                 raft_progress_acknowledged(r, p, index);
         p->stalled = p->state == RAFT_STREAM && p->next > p->match + 1 &&
                      r->now_us >= p->progress_us + r->o.election_us / 2 + 2 * p->pace.round_trip_us;
+        if (p->stalled)
+                p->rejected_last = 0;
 }
 
 static bool probe_is_due(const raft *r, const raft_peer *p) {

@@ -47,7 +47,7 @@ typedef struct raft_peer {
         bool probe_empty;              /* the member may have the next entries, or lack earlier ones */
         raft_index probe_last;         /* of its entries */
         uint64_t probe_bytes;
-        raft_index rejected_last;      /* PROBE: rejections of earlier appends may still come, up to this index */
+        raft_index rejected_last;      /* rejections of earlier appends may still come, up to this index */
         uint64_t progress_us;          /* PROBE: when it was sent; STREAM: last progress, probe or first append */
         bool stalled;                  /* STREAM: an empty probe is due */
         raft_flight *flights;          /* ring */

@@ -36,7 +36,15 @@ rq_loop *port_loop_new(sim_node *n) {
         return loop;
 }
 
+static void unpost(rq_task *task);
+
 rq_loop *port_loop_free(rq_loop *loop) {
+        /* A link that was given up in the callback in which its process was killed frees itself in a task. */
+        while (loop->n->dying && loop->task_count > 0) {
+                rq_task *task = loop->tasks[0];
+                unpost(task);
+                task->run(task->arg);
+        }
         rq_assert(loop->task_count == 0 && loop->timer_count == 0);
         free(loop);
         return NULL;

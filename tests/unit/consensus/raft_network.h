@@ -260,7 +260,7 @@ static void post(network *w, const raft_message *m, const held *entries) {
                 return;
         letter *l = &w->wire[w->wire_count++];
         l->message = *m;
-        for (uint32_t i = 0; m->type == RAFT_MSG_APPEND && i < m->append.count; i++)
+        for (uint32_t i = 0; entries != NULL && i < m->append.count; i++)
                 l->entries[i] = entries[i];
 }
 
@@ -313,7 +313,8 @@ static const char *describe(const raft_message *m, char text[static 128]) {
 
 static void take_entries(network *w, node *n, const raft_event *event, const held *event_entries) {
         raft_output *o = &n->out;
-        if (o->accepted_first != 0) {
+        assert_true(o->accepted_first == 0 || event_entries != NULL);
+        if (o->accepted_first != 0 && event_entries != NULL) {
                 n->last = o->accepted_first - 1;
                 for (uint32_t i = o->accepted_skip; i < event->message.message->append.count; i++)
                         n->log[++n->last] = event_entries[i];
