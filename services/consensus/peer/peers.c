@@ -113,6 +113,7 @@ void peers_sending_begins(peers *p, remote *r, peer_class class) {
 }
 
 void peers_sending_ends(peers *p, remote *r) {
+        peers_review_later(p);
         peers_update_up(p, r);
         p->o.callbacks.on_down(p->o.callbacks.arg, r->id, false);
 }
@@ -218,9 +219,7 @@ rq_err peers_set_cluster(peers *p, const rq_uuid *cluster_id, rq_bytes record) {
         if (rq_uuid_equal(&p->o.self.cluster_id, cluster_id))
                 return RQ_OK;
         p->o.self.cluster_id = *cluster_id;
-        p->named_index = 0;
-        for (size_t i = 0; i < p->member_count; i++)
-                p->members[i]->named = false;
+        peers_forget_voters(p);
         peer_compressor_done(&p->compressor);
         close_everything(p);
         return RQ_OK;
@@ -559,13 +558,14 @@ bool peers_view_of(const peers *p, raft_id id, peers_view *ret_view) {
         const remote *r = peers_member(p, id);
         if (r == NULL)
                 return false;
+        const bool is_called = peers_calls_member(p, r);
         *ret_view = (peers_view) {
                 .id = r->id, .node_id = r->node_id, .raft_addr = r->address, .api_addr = r->api_addr, .up = r->up,
                 .said_addr = r->said, .protocol_minor = r->protocol_minor, .feature_level = r->feature_level,
                 .refused = r->refused_us != 0, .witness = r->witness,
                 .start = r->start, .elsewhere = r->elsewhere, .priority = r->priority,
                 .contact_interval_us = peers_is_replica(r) ? r->contact_interval_ms * UINT64_C(1000) : 0,
-                .is_called = peers_calls_member(p, r), .is_apart = p->o.self.dials_only && !peers_calls_member(p, r),
+                .is_called = is_called, .is_apart = p->o.self.dials_only && !is_called && !r->up,
                 .since_us = r->since_us, .problem = problem_of(p, r),
         };
         const peer_replica *news = ret_view->is_apart ? peers_news_of(p, id) : NULL;

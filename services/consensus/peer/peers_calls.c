@@ -26,7 +26,9 @@ static bool has_called_two_way(const remote *r) {
 
 bool peers_calls_member(const peers *p, const remote *r) {
         const bool dials_only = r->heard ? r->dials_only : p->replicas_dial;
-        return !has_called_two_way(r) && !(peers_is_replica(r) && dials_only);
+        /* An older leader doesn't tell replicas of each other, so one of each pair calls the other until it's gone. */
+        const bool keeps_mesh = !p->replicas_dial && p->o.self.dials_only && p->id < r->id;
+        return !has_called_two_way(r) && (!peers_is_replica(r) || !dials_only || keeps_mesh);
 }
 
 bool peers_are_two_way(const peer_hello *dialer, const peer_hello *acceptor) {
@@ -140,6 +142,10 @@ void peers_review(peers *p) {
         peers_drop_unnamed(p);
         for (size_t i = 0; i < p->member_count; i++) {
                 remote *r = p->members[i];
+                if (r->moves && !r->out[PEER_CONTROL].up && !r->out[PEER_BULK].up) {
+                        r->moves = false;
+                        peers_move(p, r, r->named_addr);
+                }
                 if (peers_out_is_wanted(r) && !peers_calls_member(p, r))
                         peers_stop_calling(p, r);
                 peers_call_if_wanted(p, r);
@@ -167,6 +173,7 @@ void peers_set_role(peers *p, bool is_replica) {
         if (p->o.self.dials_only == dials_only)
                 return;
         p->o.self.dials_only = dials_only;
+        peers_forget_voters(p);
         for (size_t i = 0; i < p->member_count; i++)
                 for (size_t class = 0; class < PEER_SNAPSHOT; class++) {
                         const remote *r = p->members[i];

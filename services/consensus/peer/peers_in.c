@@ -41,7 +41,6 @@ static void detach(inbound *in, peer_class class) {
         if (class == PEER_BULK && RQ_TAKE(r->snapshot_rides, false) && r->wants_snapshot)
                 in->p->o.snapshots.on_link(in->p->o.snapshots.arg, r->id, false);
         peers_sending_ends(in->p, r);
-        peers_review_later(in->p);
 }
 
 static void attach(inbound *in, remote *r, const peer_hello *hello) {
@@ -67,7 +66,7 @@ static void attach(inbound *in, remote *r, const peer_hello *hello) {
         if (in->two_way) {
                 peers_use_two_way(p, r, in->link);
                 if (class == PEER_BULK)
-                        peer_link_set_queue(in->link, PEERS_BULK_QUEUE_BYTES);
+                        peer_link_set_queue(in->link, 2 * (size_t) PEERS_BULK_QUEUE_BYTES); /* also for a snapshot */
                 else
                         peers_tell_voters(p, r);
                 peers_sending_begins(p, r, class);
@@ -130,7 +129,8 @@ static rq_err receive_visitor(inbound *in, remote *r, const peer_hello *hello) {
                 /* A node of another cluster with this disk may be a copy of the member's folder. */
                 if (rq_uuid_is_zero(&hello->cluster_id) || rq_uuid_equal(&hello->cluster_id, &in->p->o.self.cluster_id))
                         peers_learn_address(in->p, r, hello);
-                if (!is_ours && !peers_calls_member(in->p, r)) /* it may have recovered the cluster */
+                /* A replica that comes from another cluster may have recovered this one. */
+                if (!is_ours && !rq_uuid_is_zero(&hello->cluster_id) && !peers_calls_member(in->p, r))
                         (void) peers_look_at_member(in->p, r->id, &(const char *) { NULL });
                 peers_out_nudge(r); /* also so that the visitor hears of this node's founding */
         }

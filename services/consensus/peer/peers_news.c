@@ -13,7 +13,7 @@ static peer_link *two_way_link(const remote *r) {
 void peers_tell_voters(peers *p, const remote *r) {
         uint8_t body[PEER_VOTERS_BYTES];
         const rq_bytes list = rq_buf_bytes(&p->voters);
-        if (list.size == 0 || two_way_link(r) == NULL)
+        if (list.size == 0 || two_way_link(r) == NULL || p->o.self.dials_only)
                 return;
         peer_voters_encode(&(peer_voters) { .from = p->id, .to = r->id, .configuration = p->voters_index }, body);
         (void) peers_send_on(p, two_way_link(r), &(peer_header) { .type = PEER_VOTERS }, rq_bytes_of(body, sizeof body),
@@ -49,7 +49,7 @@ rq_err peers_take_voters(peers *p, const remote *from, rq_bytes body, rq_bytes p
         if (peer_voters_decode(body, &said) < 0 || said.from != from->id || said.to != p->id ||
             membership_decode(payload, voters) < 0)
                 return RQ_EPROTO;
-        if (!p->o.self.dials_only || (said.configuration < p->named_index && said.from != p->named_by))
+        if (!from->out[PEER_CONTROL].two_way || (said.configuration < p->named_index && said.from != p->named_by))
                 return RQ_OK;
         p->named_index = said.configuration;
         p->named_by = said.from;
@@ -64,13 +64,23 @@ rq_err peers_take_voters(peers *p, const remote *from, rq_bytes body, rq_bytes p
                 if (rq_uuid_equal(&m->disk_uuid, &p->o.self.disk_uuid))
                         continue;
                 remote *r = peers_member_of_disk(p, &m->disk_uuid);
-                if (r == NULL && (r = peers_admit(p, m)) != NULL)
-                        r->named = true;
-                else if (r != NULL && strcmp(r->listed, m->raft_addr) != 0)
-                        peers_move(p, r, m->raft_addr);
+                if (r == NULL && (r = peers_admit(p, m)) == NULL)
+                        continue;
+                r->named = true;
+                r->moves |= strcmp(r->named_addr[0] != '\0' ? r->named_addr : r->address, m->raft_addr) != 0;
+                memcpy(r->named_addr, m->raft_addr, sizeof r->named_addr);
         }
         peers_review_later(p);
         return RQ_OK;
+}
+
+void peers_forget_voters(peers *p) {
+        p->named_index = 0;
+        for (size_t i = 0; i < p->member_count; i++) {
+                remote *r = p->members[i];
+                r->named = r->unnamed = r->moves = false;
+                r->named_addr[0] = '\0';
+        }
 }
 
 /* Only what has changed since this node last told that replica. */

@@ -69,6 +69,8 @@ struct remote {
         bool listed_as_replica;     /* by the membership */
         bool named;                 /* as a voter, in the last VOTERS */
         bool unnamed;               /* it was, and no longer is */
+        char named_addr[MEMBERSHIP_ADDRESS_MAX + 1]; /* by VOTERS; "" */
+        bool moves;                 /* that address is new: it is dialled once the present connections have ended */
         bool located;               /* it has said itself where it is */
         bool unusable_address;
         char api_addr[PEER_API_ADDRESS_MAX + 1];
@@ -186,6 +188,7 @@ void peers_end_looks(void *arg);
 void peers_note_voters(peers *p, const membership *members);
 void peers_tell_voters(peers *p, const remote *r);
 rq_err peers_take_voters(peers *p, const remote *from, rq_bytes body, rq_bytes payload);
+void peers_forget_voters(peers *p); /* what VOTERS has said */
 void peers_tell_replicas(peers *p, remote *to);
 rq_err peers_take_replicas(peers *p, const remote *from, rq_bytes body, rq_bytes payload);
 const peer_replica *peers_news_of(const peers *p, raft_id id); /* NULL: there is none */

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import PATIENT, ask, execute, led, query, state_of, wait_for, wait_links
+from replication.dialing_replicas import called_ports, members_at
 from replication.upgrade import RELEASED, build_released
 from session.transactions import Transaction
 
@@ -88,7 +89,30 @@ def an_old_replica_respects_the_lock(c):
             c.check((held.commit()[0], transaction.result()) == (200, 200) and write.result(), "nothing conflicts")
 
 
+def the_mesh_ends_with_the_upgrade(c):
+    """In any order, each step leaves every member connected and writable."""
+    nodes = {}
+    for name in ("n1", "n2", "n3", "r1", "r2"):
+        node = c.node(name, *PATIENT, *(["-join", nodes["n1"].raft_address()] if nodes else []), *["-raft-non-voter"] * (name[0] == "r"), start=False)
+        node.command[0] = os.path.join(build_released(RELEASED["0.6"]), "rqd")
+        node.start()
+        node.wait_ready(LONG)
+        nodes[name] = node
+    execute(nodes["n1"], "CREATE TABLE t(v)")
+    for step, name in enumerate(("r1", "n1", "n2", "r2", "n3")):
+        upgrade(c, nodes[name])
+        for node in nodes.values():
+            wait_for("all members reachable at " + node.node_id, LONG, lambda node=node: all(m["reachable"] for m in members_at(node).values()), 0.1)
+            execute(node, ["INSERT INTO t VALUES(?)", "compressible " * 100])
+        counts = [query(node, "SELECT count(*) FROM t", "linearizable") for node in nodes.values()]
+        c.check(counts == [[(5 * step + 5,)]] * 5, "after the upgrade of %s: %s" % (name, counts))
+    to_voters = sorted(2 * [nodes[name].raft_port for name in ("n1", "n2", "n3")])
+    for name in ("r1", "r2"):
+        wait_for("connections to the voters alone", LONG, lambda name=name: called_ports(nodes[name]) == to_voters, 0.1)
+        wait_for("the new level at " + name, LONG, lambda name=name: level_of(nodes[name]) > OLD_LEVEL)
+
+
 if __name__ == "__main__":
     sys.exit(cases.main([a_voter_that_missed_the_upgrade_keeps_the_level, a_new_voter_counts_a_replica_that_it_never_met,
-                         an_old_replica_respects_the_lock], cases.Case, cases.arguments(__doc__).parse_args(),
+                         an_old_replica_respects_the_lock, the_mesh_ends_with_the_upgrade], cases.Case, cases.arguments(__doc__).parse_args(),
                         lambda _: None if build_released(RELEASED["0.6"]) else "this clone lacks the commit of version 0.6"))

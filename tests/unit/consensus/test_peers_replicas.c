@@ -66,6 +66,31 @@ static void test_a_replica_calls_a_voter_that_its_log_lacks(void **state) {
         RUN_UNTIL(w, !peers_view_of(w->n[1].peers, w->n[2].id, &(peers_view) {0}));
 }
 
+/* The connection to the old address still seems to be up when the news comes, as after a power cut. */
+static void test_a_replica_follows_a_voter_that_has_moved(void **state) {
+        world *w = *state;
+        list_replicas(w);
+        list_member(w, 2, "127.0.0.1");
+        for (int i = 0; i < NODES; i++) {
+                peers_set_level(w->n[i].peers, REPLICAS_LEVEL);
+                assert_int_equal(peers_set_members(w->n[i].peers, &w->members), RQ_OK);
+        }
+        RUN_UNTIL(w, up_both_ways(w, 1, 0) && up_both_ways(w, 1, 2) && up_both_ways(w, 0, 1));
+        peers *old = w->n[2].peers;
+        open_node(w, 2, "127.0.0.1:0", &cluster);
+        list_member(w, 2, "127.0.0.1");
+        w->n[0].configuration = 5;
+        for (int i = 0; i < NODES; i++) {
+                peers_set_level(w->n[i].peers, REPLICAS_LEVEL);
+                assert_int_equal(peers_set_members(w->n[i].peers, &w->members), RQ_OK);
+        }
+        const raft_message behind_the_news = heartbeat(w, 0, 1);
+        assert_int_equal(peers_send(w->n[0].peers, &behind_the_news), RQ_OK);
+        RUN_UNTIL(w, w->n[1].heartbeats == 1);
+        (void) peers_free(old);
+        RUN_UNTIL(w, up_both_ways(w, 2, 1));
+}
+
 static void test_a_look_tells_whether_the_member_is_at_its_address(void **state) {
         world *w = *state;
         const char *problem;
@@ -151,6 +176,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 TEST(test_both_sides_send_on_the_connections_of_a_replica),
                 TEST(test_a_replica_calls_a_voter_that_its_log_lacks),
+                TEST(test_a_replica_follows_a_voter_that_has_moved),
                 TEST(test_a_look_tells_whether_the_member_is_at_its_address),
                 TEST(test_records_arrive_whole_however_they_compress),
                 cmocka_unit_test(test_a_compressed_payload_is_bounded_and_checked),
