@@ -143,14 +143,14 @@ void raft_progress_rejected(raft *r, raft_peer *p, const raft_message *m) {
 
 void raft_progress_heard(raft *r, raft_peer *p, raft_index index) {
         /* Only its own reply ends a probe: by then all rejections of earlier appends have arrived. */
-        if (p->state == RAFT_PROBE && p->probe_sent)
+        if (p->state == RAFT_PROBE && (p->probe_sent || p->rejected_last > index))
                 advance_match(r, p, index);
         else if (index > 0)
                 raft_progress_acknowledged(r, p, index);
         p->stalled = p->state == RAFT_STREAM && p->next > p->match + 1 &&
                      r->now_us >= p->progress_us + r->o.election_us / 2 + 2 * p->pace.round_trip_us;
-        if (p->stalled)
-                p->rejected_last = 0;
+        if (p->stalled) /* the rejection of that probe must count */
+                p->rejected_last = raft_min(p->rejected_last, last_sent(p) - 1);
 }
 
 static bool probe_is_due(const raft *r, const raft_peer *p) {
