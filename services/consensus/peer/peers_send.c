@@ -30,6 +30,8 @@ static bool is_due(peers *p, raft_id to, peers_report report) {
         const uint64_t interval_us = peers_report_interval_us(p, to), now_us = rq_clock_mono_us();
         if (interval_us == 0 || !r->up)
                 return true;
+        if (report == PEERS_REPORT_ALARMS && now_us - r->since_us < interval_us)
+                return true; /* those of a node that has just started or returned change within seconds */
         if (r->reported_us[report] > r->since_us && now_us - r->reported_us[report] < interval_us)
                 return false;
         r->reported_us[report] = now_us;

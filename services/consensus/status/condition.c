@@ -27,10 +27,7 @@ static uint32_t peers_in_sync(const node_context *node, const membership *m) {
                 raft_progress_view p;
                 if (id == node->raft_id || !raft_progress_of(r, id, &p))
                         continue;
-                peers_view view = {0};
-                (void) peers_view_of(node->peers, id, &view);
-                const uint64_t limit_us = node->o.config.election_us + (view.up ? 2 * view.contact_interval_us : 0);
-                count += p.contact_us != 0 && now_us - p.contact_us < limit_us &&
+                count += p.contact_us != 0 && now_us - p.contact_us < node->o.config.election_us &&
                          p.match + SYNC_ENTRIES >= raft_commit_of(r);
         }
         return count;

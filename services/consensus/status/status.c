@@ -53,7 +53,7 @@ struct status {
         lag_clock lag;
 };
 
-enum { OFFLINE_US = 10 * 1000 * 1000 };
+enum { OFFLINE_US = 10 * 1000 * 1000, FIRST_RESPONSE_US = 1500 * 1000 };
 
 static json_t *number(uint64_t value) {
         return json_integer(value > INT64_MAX ? INT64_MAX : (json_int_t) value);
@@ -106,11 +106,19 @@ static uint64_t silent_us(const raft_progress_view *p, uint64_t now_us) {
         return now_us - (p->contact_us != 0 ? p->contact_us : p->since_us);
 }
 
-/* How long a member on a metered link may be silent in addition. */
-static uint64_t quiet_us(const peers_view *view) { return view->up ? 2 * view->contact_interval_us : 0; }
+/* A new leader knows nothing of a member until it responds. A replica that takes long for that has a full link. */
+static bool is_lagging(const struct status *st, const member *m, const raft_progress_view *p, uint64_t now_us) {
+        const bool is_known = p->contact_us != 0 || (m->stays && silent_us(p, now_us) >= FIRST_RESPONSE_US);
+        return is_known && p->match < lag_clock_overdue(&st->lag, now_us);
+}
 
-static bool is_lagging(const struct status *st, const raft_progress_view *p, uint64_t now_us) {
-        return p->contact_us != 0 && p->match < lag_clock_overdue(&st->lag, now_us);
+/* What the leader has said of other replicas holds only while the leader responds. */
+static bool hears_leader(const struct status *st, const consensus_probe *probe) {
+        const raft_id leader = node_leader(st->node);
+        bool answered = true;
+        if (probe != NULL)
+                (void) probes_view(probe, leader, &answered, &(uint32_t) {0});
+        return leader != 0 && answered;
 }
 
 /* p: NULL unless this node leads. A read replica isn't probed, and responds late to heartbeats if its link is busy. */
@@ -121,10 +129,10 @@ static bool is_reachable(const struct status *st, const member *m, const peers_v
         if (probe != NULL && probes_view(probe, membership_raft_id(&m->disk_uuid), &answered, ret_rtt_us))
                 return answered;
         if (view->is_apart)
-                return view->is_up_elsewhere && node_leader(st->node) != 0;
+                return view->is_up_elsewhere && hears_leader(st, probe);
         if (!view->up || p == NULL)
                 return view->up;
-        return m->stays ? silent_us(p, now_us) < OFFLINE_US + quiet_us(view) : now_us - p->contact_us < election_us;
+        return m->stays ? silent_us(p, now_us) < OFFLINE_US : now_us - p->contact_us < election_us;
 }
 
 static json_t *member_object(const struct status *st, const member *m, const consensus_probe *probe, uint64_t now_us) {
@@ -156,7 +164,7 @@ static json_t *member_object(const struct status *st, const member *m, const con
                 if (lags.members[i].id == id)
                         (void) json_object_set_new(o, "lag", number(lags.members[i].entries));
         (void) json_object_set_new(o, "read_replica", json_boolean(m->stays));
-        if (leads && !self && !m->witness && is_lagging(st, &progress, now_us))
+        if (leads && !self && !m->witness && is_lagging(st, m, &progress, now_us))
                 (void) json_object_set_new(o, "lagging", json_true());
         if (view.contact_interval_us > 0)
                 (void) json_object_set_new(o, "contact_interval_us", number(view.contact_interval_us));
@@ -235,6 +243,11 @@ static const char *progress_text(raft_progress_state state) {
 }
 
 /* Lists how far each follower is, in the leader's view. */
+static const char *replica_text(const struct status *st, const member *m, const raft_progress_view *p,
+                                uint64_t now_us) {
+        return silent_us(p, now_us) >= OFFLINE_US ? "offline" : is_lagging(st, m, p, now_us) ? "lagging" : "current";
+}
+
 static json_t *progress_list(const struct status *st) {
         const raft *r = node_raft(st->node);
         const membership *m = node_members(st->node);
@@ -260,10 +273,7 @@ static json_t *progress_list(const struct status *st) {
                         (void) json_object_set_new(o, "refused", json_true());
                 if (m->members[i].stays)
                         (void) json_object_set_new(o, "replica",
-                                                   json_string(silent_us(&p, now_us) >= OFFLINE_US + quiet_us(&view)
-                                                                       ? "offline"
-                                                               : is_lagging(st, &p, now_us) ? "lagging"
-                                                                                            : "current"));
+                                                   json_string(replica_text(st, &m->members[i], &p, now_us)));
                 if (!view.up && stuck_waits_for(st->stuck, id))
                         (void) json_object_set_new(o, "blocks_writes", json_true());
                 if (source_check_delays(st->source_check, id))

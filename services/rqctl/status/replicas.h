@@ -13,7 +13,7 @@ typedef enum replica_state { REPLICA_CURRENT, REPLICA_LAGGING, REPLICA_OFFLINE, 
 /* {0}: there are none. */
 typedef struct replicas {
         size_t count, omitted, unasked;
-        name_list offline;
+        name_list offline, lagging;
         uint64_t spent_us; /* waiting for their status */
 } replicas;
 

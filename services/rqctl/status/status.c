@@ -132,20 +132,26 @@ static void note_common(view *v, const json_value *status) {
         }
 }
 
-/* The list for an alarm. NULL: the problem is reported in other words. */
-static rq_buf *list_for(view *v, const json_value *alarm, bool is_replica) {
+/* Whose alarms these are. */
+typedef enum speaker {
+        SPEAKER_VOTER,
+        SPEAKER_CURRENT_REPLICA, /* asked directly, and the leader finds nothing wrong with it */
+        SPEAKER_OTHER_REPLICA,   /* its link explains why it is not ready, or its alarms have come through the leader */
+} speaker;
+
+/* The list for an alarm. NULL: the problem is reported in other words. A read replica may be cut off, so it doesn't
+ * speak for the cluster. */
+static rq_buf *list_for(view *v, const json_value *alarm, speaker from) {
         const json_value *name = json_member(alarm, "name");
-        if (document_is(name, "replica_offline") ||
-            (is_replica && (document_is(name, "no_leader") || document_is(name, "not_ready"))))
+        if (document_is(name, "replica_offline") || document_is(name, "replica_lagging") ||
+            (from != SPEAKER_VOTER && document_is_true(json_member(alarm, "of_cluster"))) ||
+            (from == SPEAKER_OTHER_REPLICA && document_is(name, "not_ready")))
                 return NULL;
-        return document_is(name, "replica_lagging")                   ? &v->notices
-               : document_is(json_member(alarm, "level"), "critical") ? &v->critical
-                                                                      : &v->warnings;
+        return document_is(json_member(alarm, "level"), "critical") ? &v->critical : &v->warnings;
 }
 
-/* Notes the alarms of a node. A node of version 0.2 has no list of them, and only says whether it is ready.
- * is_replica: the leader's view explains why it is not ready. */
-static void look_for_problems(view *v, const json_value *node, const json_value *status, bool is_replica) {
+/* Notes the alarms of a node. A node of version 0.2 has no list of them, and only says whether it is ready. */
+static void look_for_problems(view *v, const json_value *node, const json_value *status, speaker from) {
         const json_value *alarms = json_member(status, "alarms");
         const json_value *settings = json_member(status, "settings_for_restart"), *id = json_member(node, "id");
         if (settings != NULL && settings->text.size > 0 && id != NULL)
@@ -156,7 +162,7 @@ static void look_for_problems(view *v, const json_value *node, const json_value 
                 complain(v, &v->critical, node, rq_bytes_text("not ready"), (rq_bytes) {0});
         for (const json_value *a = alarms != NULL ? alarms->first : NULL; a != NULL; a = a->next) {
                 const json_value *text = json_member(a, "text"), *remedy = json_member(a, "remedy");
-                rq_buf *list = list_for(v, a, is_replica);
+                rq_buf *list = list_for(v, a, from);
                 if (list == NULL || is_told(v, a))
                         continue;
                 complain(v, list, document_is_true(json_member(a, "of_cluster")) ? NULL : node,
@@ -368,8 +374,12 @@ static void look_at_replica(view *v, const json_value *node, const json_value *l
                 note_databases(v, status, false);
                 disk_use_note(&v->disk, id->text, status);
         }
+        const bool is_current = status != NULL && leaders_view != NULL && state != REPLICA_LAGGING &&
+                                state != REPLICA_OFFLINE;
         if (status != NULL || json_member(said, "alarms") != NULL)
-                look_for_problems(v, node, said, state == REPLICA_LAGGING || leaders_view == NULL);
+                look_for_problems(v, node, said, is_current ? SPEAKER_CURRENT_REPLICA : SPEAKER_OTHER_REPLICA);
+        if (state == REPLICA_LAGGING && id != NULL)
+                name_list_add(&r->lagging, id->text);
         if (state == REPLICA_OFFLINE && id != NULL && !is_reported_away(leaders_view, node))
                 name_list_add(&r->offline, id->text);
         r->unasked += status == NULL && state != REPLICA_OFFLINE;
@@ -381,13 +391,39 @@ static void look_at_replica(view *v, const json_value *node, const json_value *l
                 r->omitted++;
 }
 
-static void report_offline_replicas(view *v) {
+static void report_replicas(view *v, const name_list *names, const char *state, const char *remedy) {
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
-        if (v->replicas.offline.count > 0 &&
-            rq_buf_printf(&text, "read replicas are offline: %s", v->replicas.offline.text) >= 0)
-                complain(v, &v->notices, NULL, rq_buf_bytes(&text),
-                         rq_bytes_text("a replica catches up by itself when it reconnects. If it is permanently lost, "
-                                       "run rqctl node remove"));
+        if (names->count > 0 && rq_buf_printf(&text, "read replicas are %s: %s", state, names->text) >= 0)
+                complain(v, &v->notices, NULL, rq_buf_bytes(&text), rq_bytes_text(remedy));
+}
+
+/* Every node lists itself as reachable, so such a list comes from a read replica. */
+static bool reaches_no_voter(const json_value *nodes) {
+        bool has_voters = false;
+        for (const json_value *n = nodes != NULL ? nodes->first : NULL; n != NULL; n = n->next) {
+                if (document_is_true(json_member(n, "voter")) && document_is_true(json_member(n, "reachable")))
+                        return false;
+                has_voters |= document_is_true(json_member(n, "voter"));
+        }
+        return has_voters;
+}
+
+static void report_cluster(view *v, const json_value *nodes) {
+        if (reaches_no_voter(nodes)) {
+                complain(v, &v->critical, NULL, rq_bytes_text("this node reaches no voter: it serves only local reads"),
+                         rq_bytes_text("check its uplink, and that the voters are running. For the state of the "
+                                       "cluster, ask a voter (-H)"));
+                return;
+        }
+        report_replicas(v, &v->replicas.offline, "offline",
+                        "a replica catches up by itself when it reconnects. If it is permanently lost, run rqctl node "
+                        "remove");
+        report_replicas(v, &v->replicas.lagging, "lagging",
+                        "wait for it to catch up. If this persists, check its link and its disk");
+        (void) rq_buf_append_bytes(&v->critical, rq_buf_bytes(&v->silent));
+        if (!v->led && (v->told.size == 0 || memmem(v->told.data, v->told.size, "no_leader ", 10) == NULL))
+                complain(v, &v->critical, NULL, rq_bytes_text("there is no leader: writes are blocked"),
+                         rq_bytes_text("start the members that are down: a majority must be running"));
 }
 
 static void look_at_node(view *v, const json_value *node, const json_value *leaders_view) {
@@ -407,7 +443,7 @@ static void look_at_node(view *v, const json_value *node, const json_value *lead
         add_row(v, node, seen, known ? status : NULL, is_indirect ? "reachable" : "?");
         (void) differs(v, node, seen);
         if (known)
-                look_for_problems(v, node, status, false);
+                look_for_problems(v, node, status, SPEAKER_VOTER);
         else if (!is_indirect && !is_witness_there(node, seen) && /* a witness has no HTTP */
                  !is_reported_away(leaders_view, node))
                 report_unresponsive(v, node, responds ? &(http_answer) {0} : &answer);
@@ -620,11 +656,7 @@ static void look(control *c) {
                 v.replicas.count += replica_is(n, seen_by_leader(leaders_view, n));
         for (const json_value *n = nodes != NULL ? nodes->first : NULL; n != NULL; n = n->next)
                 (replica_is(n, seen_by_leader(leaders_view, n)) ? look_at_replica : look_at_node)(&v, n, leaders_view);
-        report_offline_replicas(&v);
-        (void) rq_buf_append_bytes(&v.critical, rq_buf_bytes(&v.silent));
-        if (!v.led && (v.told.size == 0 || memmem(v.told.data, v.told.size, "no_leader ", 10) == NULL))
-                complain(&v, &v.critical, NULL, rq_bytes_text("there is no leader: writes are blocked"),
-                         rq_bytes_text("start the members that are down: a majority must be running"));
+        report_cluster(&v, nodes);
         show(&v);
         rq_buf_done(&v.rows);
         rq_buf_done(&v.critical);

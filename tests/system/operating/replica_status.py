@@ -90,6 +90,39 @@ def a_quiet_metered_replica_is_not_offline(c):
     c.stays("it is current", 13, lambda: states(c, leader)["r1"] == "current" and not alarms(leader))
 
 
+def the_alarms_of_a_metered_replica_are_not_those_of_the_cluster(c):
+    """The leader hears them rarely, so it may have those of the replica's start for a while."""
+    leader = leader_with_table(c)
+    with SlowLink(round_trip_ms=300) as link:
+        replica = link.replica(c, "r1", [leader], "-raft-contact-interval", "15s")
+
+        def is_current():
+            done = rqctl(c, leader, "status")
+            c.need("no leader" not in done.stdout + done.stderr, "rqctl status: %s" % (done,))
+            return states(c, leader).get("r1") == "current" and done.returncode == 0
+        wait_for("the replica to be current", LONG, is_current, 0.05)
+        replica.wait_ready(LONG)
+        wait_for("its alarms to end at the leader", 30, lambda: not any(
+            node.get("alarms") for node in json.loads(ask(leader, "GET", "/status?key=store.nodes").body)), 0.5)
+
+
+def a_cut_off_replica_blames_its_link(c):
+    leader = leader_with_table(c)
+    replica_of(c, leader, "r2")
+    with SlowLink() as link:
+        replica = link.replica(c, "r1", [leader], "-raft-contact-interval", "60s")
+        replica.wait_ready(LONG)
+
+        def reachable():
+            return [node["id"] for node in document(ask(replica, "GET", "/nodes?ver=2&nonvoters"))["nodes"] if node["reachable"]]
+        wait_for("all to be reachable", LONG, lambda: len(reachable()) == 3, 0.1)
+        link.stall()
+        c.check(reachable() == ["r1"], "it vouches for no other replica: %s" % reachable())
+        done = rqctl(c, replica, "status")
+        c.check(done.returncode == 1 and done.stdout.startswith("CRITICAL - this node reaches no voter") and "start it" not in done.stderr,
+                "rqctl status: %s" % (done,))
+
+
 def a_replica_asks_the_other_replicas(c):
     leader = leader_with_table(c)
     asked, _, gone = [replica_of(c, leader, name) for name in ("r1", "r2", "r3")]
@@ -105,7 +138,8 @@ def the_only_voter_can_be_drained(c):
 
 
 TESTS = [an_offline_replica_is_a_warning, a_lagging_replica_is_not_ready, hidden_replicas_are_shown_through_the_leader,
-         a_quiet_metered_replica_is_not_offline, a_replica_asks_the_other_replicas, the_only_voter_can_be_drained]
+         a_quiet_metered_replica_is_not_offline, the_alarms_of_a_metered_replica_are_not_those_of_the_cluster,
+         a_cut_off_replica_blames_its_link, a_replica_asks_the_other_replicas, the_only_voter_can_be_drained]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
