@@ -29,7 +29,13 @@ class Site:
         self.path = pathlib.Path(self.node.data_dir, "gateway/allowance")
         wait_for("the token works", LONG, self.accepts)
         wait_for("the allowance is stored", LONG, lambda: self.path.exists() and self.path.stat().st_size > 0)
+        wait_for("the log is known to be committed that far", LONG, self.would_replay_the_token)
         admin.node.stop()
+
+    def would_replay_the_token(self):
+        """A crash may cost the last second of the log: docs/internals/disk-format-consensus.md#hardstate"""
+        slots = pathlib.Path(self.node.data_dir, "consensus/hardstate").read_bytes()
+        return max(struct.unpack_from("<Q", slots, at + 32)[0] for at in (0, 4096)) >= struct.unpack_from("<Q", self.path.read_bytes(), 16)[0]
 
     def accepts(self):
         return self.user.on(self.node).request("GET", "/db/query?level=none&q=SELECT+1").status == 200

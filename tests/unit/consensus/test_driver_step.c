@@ -122,11 +122,11 @@ static void test_members_change_with_their_names(void **state) {
                 assert_int_equal(joint_entries(c, i), 1);
         }
         /* Too long to be joint with another one of its kind. */
-        membership others = { .count = 10 };
+        membership others = { .count = 62 };
         for (uint32_t i = 0; i < others.count; i++) {
-                others.members[i] = (member) { .disk_uuid = { .bytes = { (uint8_t) (101 + 2 * i) } }, .voter = true };
-                memset(others.members[i].node_id, 'n', 200);
-                memset(others.members[i].raft_addr, 'a', 80);
+                others.members[i] = (member) { .disk_uuid = { .bytes = { (uint8_t) (101 + 2 * i) } }, .voter = i < 9 };
+                memset(others.members[i].node_id, 'n', 255);
+                memset(others.members[i].raft_addr, 'a', 241);
         }
         assert_int_equal(driver_configure(c->nodes[leader].d, &others), RQ_ETOOBIG);
 
