@@ -92,7 +92,10 @@ static bool upgrade(world *w) {
         n->installed_level = RECORD_FEATURE_LEVEL;
         if (n->level < RECORD_FEATURE_LEVEL)
                 node_stop(w, n);
-        return next_if(w, n->level == RECORD_FEATURE_LEVEL && node_runs(n) && n->seen_commit == checks_commit(w));
+        /* A witness gets entries lazily, so it may never be current while clients write. */
+        const bool is_back = n->witness ? node_runs(n) && raft_leader_of(driver_raft(n->driver)) != 0
+                                        : node_runs(n) && n->seen_commit == checks_commit(w);
+        return next_if(w, n->level == RECORD_FEATURE_LEVEL && is_back);
 }
 
 /* --- joining, promotion, demotion and removal --------------------------------- */
