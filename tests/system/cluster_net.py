@@ -227,6 +227,8 @@ class PoorNetwork(Network):
     def close(self):
         self._wire.stdin.close()
         self._wire.wait()
+        for fd in (*self._taps, self._hub):
+            os.close(fd)
 
 
 def poor_links_missing():
