@@ -60,6 +60,9 @@ bool rq_config_is_set(const rq_config *config, const char *name);
  * that this program uses (rqd: all). "-join-attempts, -raft-election-timeout", with a NUL behind
  * it; empty: there are none. Errors: RQ_ENOMEM. */
 rq_err rq_config_without_effect(const rq_config *config, const char *program, rq_buf *ret_names);
+/* The settings that do nothing in this node's role, or with its other settings, each with the reason. Only those count
+ * that this program uses (rqd: all). Appends. Errors: RQ_ENOMEM. */
+rq_err rq_config_misplaced(const rq_config *config, const char *program, rq_buf *text);
 /* The values of the file that were taken as they stand, although a part of them looks like another program's comment,
  * or like typographic quotation marks. "rq.conf:3: node-id, rq.conf:7: join-as"; "": there are none. */
 const char *rq_config_doubts(const rq_config *config);

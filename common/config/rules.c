@@ -331,6 +331,28 @@ static rq_err check_metrics(const rq_config *c, rq_buf *problem) {
         return RQ_OK;
 }
 
+/* Warnings, not refusals: a node's role can change while it runs. */
+rq_err rq_config_misplaced(const rq_config *c, const char *program, rq_buf *text) {
+        const bool is_replica = rq_config_bool(c, "raft-non-voter");
+        const char *level = rq_config_string(c, "read-level");
+        const struct { const char *name; bool applies; const char *only; } rows[] = {
+                { "raft-priority", !is_replica && !rq_config_bool(c, "witness"), "on a voter that is not a witness" },
+                { "raft-contact-interval", is_replica, "on a read replica" },
+                { "read-freshness", strcasecmp(level, "none") == 0 || strcasecmp(level, "auto") == 0,
+                  "with -read-level none or auto" },
+        };
+        const uint32_t users = config_users_of(program);
+        rq_err r = RQ_OK;
+        for (size_t i = 0; i < sizeof rows / sizeof rows[0] && r >= 0; i++) {
+                const size_t flag = flag_index(rows[i].name);
+                if (!rows[i].applies && !config_has_default(c, flag) &&
+                    (users == 0 || (rq_flag_at(flag)->used_by & users) != 0))
+                        r = rq_buf_printf(text, "%s-%s applies only %s", text->size > 0 ? "; " : "", rows[i].name,
+                                          rows[i].only);
+        }
+        return r;
+}
+
 rq_err config_check_rules(const rq_config *c, rq_buf *problem) {
         static rq_err (*const checks[])(const rq_config *c, rq_buf *problem) = {
                 check_tls, check_addresses, check_node_id, check_times, check_witness, check_forming, check_metrics,

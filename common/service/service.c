@@ -512,6 +512,12 @@ static void service_done(rq_service *s) {
         rq_closep(&s->lock_fd); /* last: from here on the next instance may begin */
 }
 
+static void tell_misplaced_flags(const char *name, const rq_config *config) {
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        if (rq_config_misplaced(config, name, &text) >= 0 && text.size > 0)
+                rq_log_warning("Setting without effect: %.*s", (int) text.size, (const char *) text.data);
+}
+
 /* Logs which flags have no effect yet, and which may be meant otherwise. Under rqd it is rqd that does so. */
 static void tell_doubtful_flags(const char *name, const rq_config *config) {
         RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
@@ -520,6 +526,7 @@ static void tell_doubtful_flags(const char *name, const rq_config *config) {
                 return;
         if (rq_config_without_effect(config, name, &names) >= 0 && names.size > 0)
                 rq_log_notice("No effect yet: %.*s", (int) names.size, (const char *) names.data);
+        tell_misplaced_flags(name, config);
         if (rq_config_doubts(config)[0] != '\0')
                 rq_log_warning("Value used literally: %s. Only # begins a comment, and only \" and ' are quotation "
                                "marks. If the value is correct, quote it", rq_config_doubts(config));
@@ -585,6 +592,8 @@ bool rq_program_configure(const char *name, int argc, char **argv, rq_program_ch
                 *ret_exit_code = RQ_EXIT_FAILURE;
                 return false;
         }
+        if (action == RQ_CONFIG_CHECK && strcmp(name, "rqd") == 0) /* once, although each service checks too */
+                tell_misplaced_flags(name, config);
         if (action != RQ_CONFIG_RUN) {
                 *ret_exit_code = action == RQ_CONFIG_CHECK ? check_config(config, argv, check) : RQ_EXIT_OK;
                 if (action == RQ_CONFIG_CHECK)

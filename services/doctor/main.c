@@ -82,11 +82,15 @@ static void print_help(void) {
 }
 
 static void check_config(findings *f, const rq_config *config) {
-        RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf names = {0}, misplaced = {0};
         (void) findings_add(f, "config", FINDING_OK, "the configuration is valid");
         if (rq_config_without_effect(config, "rqd", &names) >= 0 && names.size > 0)
                 (void) findings_add(f, "config", FINDING_WARNING, "these flags have no effect: %.*s", (int) names.size,
                                     (const char *) names.data);
+        if (rq_config_misplaced(config, "rqd", &misplaced) >= 0 && misplaced.size > 0)
+                finding_remedy(findings_add(f, "config", FINDING_WARNING, "%.*s", (int) misplaced.size,
+                                            (const char *) misplaced.data),
+                               "remove the setting, which has no effect here");
         if (rq_config_doubts(config)[0] != '\0')
                 finding_remedy(findings_add(f, "config", FINDING_WARNING, "these values are taken literally: %s",
                                             rq_config_doubts(config)),

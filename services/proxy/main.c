@@ -31,6 +31,8 @@ static bool configure(int argc, char **argv, int *ret_exit_code) {
                 *ret_exit_code = finish_action();
         else
                 rq_log_open(NAME, config.log_format, config.log_level);
+        if (r >= 0 && config.warning != NULL)
+                rq_log_warning("%s", config.warning);
         return r >= 0 && config.action == CONFIG_RUN;
 }
 

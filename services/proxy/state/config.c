@@ -267,6 +267,9 @@ static rq_err read_site(reader *in) {
         rq_err r = read_duration(in, FLAG_IDLE_PROBE, "0s", "90s", &c->idle_probe_interval_us);
         if (r >= 0)
                 r = read_duration(in, FLAG_READ_FRESHNESS, "0s", "8760h", &freshness_us);
+        /* Without -read-level, the freshness applies to the nodes' own -read-level. */
+        if (freshness_us > 0 && (strcmp(c->read_level, "weak") == 0 || strcmp(c->read_level, "linearizable") == 0))
+                c->warning = "Setting without effect: -read-freshness applies only with -read-level none or auto";
         if (r >= 0 && level > 0)
                 r = rq_buf_printf(&c->read_default, "X-Rq-Read-Level: %s\r\n", c->read_level);
         if (r >= 0 && freshness_us > 0)

@@ -33,6 +33,7 @@ typedef struct proxy_config {
         uint64_t idle_probe_interval_us; /* 0: the usual pace */
         local_reads local_reads;
         const char *read_level;
+        const char *warning;       /* about the settings, for the log; NULL: none */
         rq_buf read_default;       /* the header lines for -read-level and -read-freshness */
         const char *buffer_dir;
         int log_level;
