@@ -107,9 +107,9 @@ static join_auth_verdict ask_gateway(struct join_auth *a, rq_hash128 what, const
                                      const char **ret_why) {
         ipc_link *link = gateway_link(a->node);
         struct join_auth_place *p = free_place(a, now_us);
-        *ret_why = "who asks is being checked";
+        *ret_why = "it is checking this node's credentials";
         if (link == NULL)
-                *ret_why = "its gateway, which checks users, isn't there";
+                *ret_why = "its gateway, which checks credentials, is not running";
         else if (p == NULL)
                 *ret_why = "too many nodes are being checked";
         else if (send_check(link, a->last_number + 1, join) >= 0)
@@ -134,7 +134,7 @@ join_auth_verdict join_auth_ask(struct join_auth *a, const peer_hello *from, con
         if (p == NULL)
                 return ask_gateway(a, what, join, now_us, ret_why);
         if (!p->answered) {
-                *ret_why = "who asks is being checked";
+                *ret_why = "it is checking this node's credentials";
                 return JOIN_AUTH_LATER;
         }
         if (!p->granted && rq_log_allowed(&a->limit, &more))

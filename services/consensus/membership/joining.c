@@ -259,7 +259,7 @@ void joining_reply(joining *j, const peer_hello *from, const peer_join_reply *re
                 if (j->refused_us != 0 && rq_clock_mono_us() - j->refused_us < REFUSAL_US)
                         break;
                 j->awaited = true;
-                say(j, "node \"%s\" at %s is to take this node in: %.*s", from->node_id, from->raft_addr, size, words);
+                say(j, "waiting for node \"%s\" at %s: %.*s", from->node_id, from->raft_addr, size, words);
                 break;
         case PEER_JOIN_REFUSED:
                 j->refused_us = rq_clock_mono_us();

@@ -209,7 +209,7 @@ static void take_in(struct steering *s, const peer_hello *from, const membership
         else if (r == RQ_EACCES)
                 reply_with(reply, payload, PEER_JOIN_REFUSED, change->text);
         else
-                reply_with(reply, payload, PEER_JOIN_WAIT, "it is being added");
+                reply_with(reply, payload, PEER_JOIN_WAIT, "it is adding this node");
         if (r >= 0)
                 rq_log_event(LOG_NOTICE, RQ_MSG_MEMBERS_CHANGED, "Node \"%s\" at %s joins as a %s", who.node_id,
                              who.raft_addr,

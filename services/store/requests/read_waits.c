@@ -354,7 +354,8 @@ static void on_deadlines(void *arg) {
         const uint64_t now_us = rq_clock_mono_us();
         if (!r->gate_known && !r->alone && now_us >= r->alone_at_us) {
                 r->alone = true;
-                rq_log_notice("No word from rq-consensus: serving reads of level none from what is here");
+                rq_log_notice("This node has not caught up with a leader yet. Until it has, reads at consistency level "
+                              "none use its local data");
                 advance_all(r, WAIT_GATE);
         }
         for (read_wait w = 0; w < READ_WAITS; w++)
