@@ -13,7 +13,7 @@ enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS
        ONCE, REPLACE,
        FIRST_CHECKED, STRICT = FIRST_CHECKED, ALL, LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT,
        FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
-       OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW,
+       OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW, REPLICA,
        SETTING /* plus a setting_id */ };
 
 const task_option option_table[] = {
@@ -26,6 +26,7 @@ const task_option option_table[] = {
         { { "migrate", "install", "certificates renew" }, "--wait TIME",
           "how long to wait for the nodes (default: 2m; 30s for migrate)" },
         { { "install" }, "--replace", "move aside the data of any other node on those machines" },
+        { { "node add" }, "--replica", "a read replica; without =ADDRESS, it listens only on localhost" },
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
         { { "database create", "database fork" }, "--concurrent", "run its transactions concurrently" },
@@ -128,7 +129,7 @@ static const struct option flags[] = {
         { "owner", required_argument, NULL, OWNER },     { "no-password", no_argument, NULL, NO_PASSWORD },
         { "access", required_argument, NULL, ACCESS },
         { "secure", no_argument, NULL, SECURE },         { "ssh", required_argument, NULL, SSH },
-        { "wait", required_argument, NULL, WAIT },
+        { "wait", required_argument, NULL, WAIT },       { "replica", no_argument, NULL, REPLICA },
         { "databases", required_argument, NULL, DATABASES }, { "jobs", required_argument, NULL, JOBS },
         { "status", no_argument, NULL, STATUS },             { "dry-run", no_argument, NULL, DRY_RUN },
         { "baseline", required_argument, NULL, BASELINE },   { "convention", required_argument, NULL, CONVENTION },
@@ -292,6 +293,7 @@ static rq_err take(void *arg, int flag) {
         case ID: return take_id(&c->s, &c->databases);
         case DIR_FLAG: c->folder = c->s.cluster_dir = optarg; return RQ_OK;
         case SECURE: c->secure = true; return RQ_OK;
+        case REPLICA: c->replica = true; return RQ_OK;
         case SSH: c->ssh = optarg; return RQ_OK;
         case WAIT: return take_wait(c);
         case DATABASES: return fleet_take_patterns(&c->s, optarg, &c->fleet);

@@ -10,20 +10,28 @@
 
 enum { FILE_BYTES_MAX = 64 * 1024 * 1024 };
 
+static bool is_on(const char *directory, const char *key) {
+        return strspn(member_setting(directory, key, (char[SETTING_BYTES]) {0}), "tT1") > 0;
+}
+
 /* False: it is not a node's directory. */
 static bool read_member(const char *parent, const char *name, cluster_member *m) {
-        char witness[SETTING_BYTES], port[RQ_PORT_BYTES_MAX], script[PATH_MAX + 16];
+        char port[RQ_PORT_BYTES_MAX], script[PATH_MAX + 16];
         (void) snprintf(m->directory, sizeof m->directory, "%s/%s", parent, name);
         if (member_setting(m->directory, "raft-adv-addr", m->raft_address)[0] == '\0')
                 (void) member_setting(m->directory, "raft-addr", m->raft_address);
         if (member_setting(m->directory, "http-adv-addr", m->http_address)[0] == '\0')
                 (void) member_setting(m->directory, "http-addr", m->http_address);
         (void) member_setting(m->directory, "node-id", m->id);
-        m->is_witness = strspn(member_setting(m->directory, "witness", witness), "tT1") > 0;
+        m->is_witness = is_on(m->directory, "witness");
+        m->is_replica = is_on(m->directory, "raft-non-voter");
         m->host[0] = '\0';
         (void) rq_address_split(m->raft_address, m->host, port);
         (void) snprintf(script, sizeof script, "%s/install.sh", m->directory);
         m->is_packaged = !host_is_here(m->host) || access(script, F_OK) == 0;
+        m->is_unaddressed = m->is_replica && m->is_packaged && host_is_here(m->host);
+        if (m->is_unaddressed)
+                (void) snprintf(m->host, sizeof m->host, "%.*s", (int) sizeof m->host - 1, m->id);
         return name[0] != '.' && m->raft_address[0] != '\0';
 }
 
@@ -98,6 +106,18 @@ bool cluster_file_close(session *s, const char *name, FILE *file) {
                 return true;
         session_error(s, "%s: %s", name, strerror(errno));
         return false;
+}
+
+void cluster_directory_remove(int parent_fd, const char *name) {
+        RQ_CLEANUP(rq_closep) int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        struct dirent **entries = NULL;
+        const int count = fd >= 0 ? scandirat(fd, ".", &entries, NULL, NULL) : 0;
+        for (int i = 0; i < count; i++) {
+                (void) unlinkat(fd, entries[i]->d_name, 0);
+                free(entries[i]);
+        }
+        free((void *) entries);
+        (void) unlinkat(parent_fd, name, AT_REMOVEDIR);
 }
 
 bool cluster_file_read(session *s, int fd, const char *name, rq_buf *content) {

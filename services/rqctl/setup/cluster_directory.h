@@ -23,8 +23,9 @@ typedef enum machine_state {
 typedef struct cluster_member {
         char id[SETTING_BYTES], directory[PATH_MAX];
         char http_address[SETTING_BYTES], raft_address[SETTING_BYTES]; /* as others reach it: HOST:PORT */
-        char host[RQ_HOST_BYTES_MAX]; /* of raft_address */
-        bool is_witness;
+        char host[RQ_HOST_BYTES_MAX]; /* of raft_address; for an unaddressed replica, its ID. ssh logs in to it */
+        bool is_witness, is_replica;
+        bool is_unaddressed;          /* a replica on another machine, where it listens only on loopback */
         bool is_packaged;             /* it is installed with install.sh; otherwise rqd runs it from this directory */
 } cluster_member;
 
@@ -33,6 +34,9 @@ typedef struct cluster_members { cluster_member *all; size_t count; } cluster_me
 static inline bool host_is_here(const char *host) {
         return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
 }
+
+/* Whether every client's list of nodes names it. A replica serves only its own site, and may be behind NAT. */
+static inline bool cluster_member_is_for_clients(const cluster_member *m) { return !m->is_witness && !m->is_replica; }
 
 /* Sorted by directory name. For the second function, it is an error if there are none. */
 bool cluster_members_list(session *s, const char *directory, cluster_members *members);
@@ -47,6 +51,8 @@ void cluster_members_done(cluster_members *members);
 FILE *cluster_file_create(session *s, int fd, const char *name, mode_t mode);
 bool cluster_file_close(session *s, const char *name, FILE *file);
 bool cluster_file_copy(session *s, int from_fd, const char *name, int to_fd, mode_t mode);
+/* Removes a directory that has no subdirectories, as far as possible. */
+void cluster_directory_remove(int parent_fd, const char *name);
 /* Fills an empty buffer. A NUL follows its content. */
 bool cluster_file_read(session *s, int fd, const char *name, rq_buf *content);
 

@@ -28,7 +28,7 @@ typedef struct installation {
 
 /* --- which nodes ----------------------------------------------------------------------- */
 
-static bool can_be_installed(installation *job, const cluster_member *node) {
+static bool can_be_installed(installation *job, const cluster_member *node, int count, char **names) {
         RQ_CLEANUP(rq_buf_done) rq_buf script = {0};
         session *s = &job->c->s;
         char path[PATH_MAX + 16];
@@ -43,9 +43,14 @@ static bool can_be_installed(installation *job, const cluster_member *node) {
         }
         for (size_t i = 0; i < job->members.count; i++) {
                 const cluster_member *other = &job->members.all[i];
-                if (other != node && strcmp(other->host, node->host) == 0) {
-                        session_error(s, "%s and %s are both for %s, but a machine takes only one node. Delete the "
-                                      "wrong directory", other->directory, node->directory, node->host);
+                /* Sites may use the same private address, but one ssh command reaches only one of them. */
+                const bool may_share = other->is_replica || node->is_replica;
+                if (other != node && strcmp(other->host, node->host) == 0 &&
+                    (!may_share || cluster_member_is_named(other, count, names))) {
+                        session_error(s, "%s and %s are both for %s, but a machine takes only one node. %s",
+                                      other->directory, node->directory, node->host,
+                                      may_share ? "If they are at different sites, install each with its own --ssh"
+                                                : "Delete the wrong directory");
                         return false;
                 }
         }
@@ -58,7 +63,7 @@ static bool choose_targets(installation *job, int count, char **names) {
                 const cluster_member *node = &job->members.all[i];
                 if (!cluster_member_is_named(node, count, names))
                         continue;
-                if (node->is_packaged && !can_be_installed(job, node))
+                if (node->is_packaged && !can_be_installed(job, node, count, names))
                         return false;
                 job->targets[job->count++] = (target) { .node = node };
         }
@@ -147,16 +152,17 @@ static http_client client_of(const control *c, const cluster_member *node) {
         return http;
 }
 
-/* A witness serves no HTTP, so another member reports on it. */
-static bool witness_has_joined(const installation *job, const cluster_member *witness) {
+/* A witness serves no HTTP, and a replica may be behind NAT, so a voter reports on them. */
+static bool has_joined(const installation *job, const cluster_member *node) {
+        const char *path = node->is_replica ? "nodes?ver=2&nonvoters&timeout=2s" : "nodes?ver=2&timeout=2s";
         for (size_t i = 0; i < job->members.count; i++) {
                 RQ_CLEANUP(reply_done) reply r = {0};
                 http_client http = client_of(job->c, &job->members.all[i]);
-                if (job->members.all[i].is_witness ||
-                    !document_ask(&http, "GET", "nodes?ver=2&timeout=2s", &r.answer, &r.tree, &r.root))
+                if (!cluster_member_is_for_clients(&job->members.all[i]) ||
+                    !document_ask(&http, "GET", path, &r.answer, &r.tree, &r.root))
                         continue;
                 for (const json_value *n = document_first(r.root, "nodes"); n != NULL; n = n->next)
-                        if (document_is(json_member(n, "id"), witness->id))
+                        if (document_is(json_member(n, "id"), node->id))
                                 return document_is_true(json_member(n, "reachable"));
         }
         return false;
@@ -165,10 +171,13 @@ static bool witness_has_joined(const installation *job, const cluster_member *wi
 static bool is_ready(const installation *job, const cluster_member *node, char why[static HTTP_PROBLEM_BYTES]) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         http_client http = client_of(job->c, node);
-        (void) snprintf(why, HTTP_PROBLEM_BYTES, "the other members do not reach it");
-        if (node->is_witness)
-                return witness_has_joined(job, node);
+        (void) snprintf(why, HTTP_PROBLEM_BYTES, node->is_replica ? "it is not connected to the voters"
+                                                                  : "the other members do not reach it");
+        if (node->is_witness || node->is_unaddressed)
+                return has_joined(job, node);
         http_send(&http, &(http_request) { .method = "GET", .path = rq_bytes_text("readyz") }, &answer);
+        if (answer.status == 0 && node->is_replica && node->is_packaged && has_joined(job, node))
+                return true;
         if (answer.status == 401 || answer.status == 403)
                 session_refused(&job->c->s, &answer, false);
         const char *failed_check = rq_buf_append(&answer.body, "", 1) >= 0
@@ -182,7 +191,10 @@ static bool is_ready(const installation *job, const cluster_member *node, char w
 
 static void report_timeout(control *c, const target *t, const char *why) {
         const cluster_member *n = t->node;
-        if (t->node->is_packaged)
+        if (n->is_packaged && n->is_replica)
+                session_error(&c->s, "%s is installed, but not ready: %s. It must reach the voters' Raft ports. See "
+                              "rqctl doctor and rqctl logs on %s. Then run this command again", n->id, why, n->host);
+        else if (n->is_packaged)
                 session_error(&c->s, "%s is installed, but not ready: %s. All nodes must be running and reach %s, and "
                               "this machine must reach %s. See rqctl doctor and rqctl logs on %s. Then run this "
                               "command again", n->id, why, n->raft_address, n->http_address, t->node->host);
@@ -199,7 +211,7 @@ static bool wait_for_nodes(const installation *job) {
         for (size_t ready = 0; ready < job->count && !c->s.failed && !http_cancelled;) {
                 const target *t = &job->targets[ready];
                 if (is_ready(job, t->node, why)) {
-                        control_done(c, "%s is ready.", t->node->id);
+                        control_done(c, "%s %s.", t->node->id, t->node->is_unaddressed ? "has joined" : "is ready");
                         ready++;
                 } else if (rq_clock_mono_us() >= deadline_us) {
                         report_timeout(c, t, why);
@@ -238,7 +250,7 @@ static void install(installation *job) {
                 const target *t = &job->targets[i];
                 if (t->node->is_packaged && !install_machine(c, t))
                         return;
-                asked = t->node->is_witness ? asked : t->node;
+                asked = cluster_member_is_for_clients(t->node) ? t->node : asked;
                 has_remote |= t->node->is_packaged;
         }
         if (has_remote && c->s.profile.origin != PROFILE_NONE && !profile_remember(&c->s.profile))

@@ -117,9 +117,9 @@ static const char start[] =
         "systemctl start rq.target\n";
 
 bool install_script_write(const new_cluster *k, const new_node *n, int fd) {
-        char port[16], address[HOST_BYTES + 16], id[RQ_UUID_TEXT_BYTES];
+        char port[32], address[HOST_BYTES + 16], id[RQ_UUID_TEXT_BYTES];
         const rq_uuid random = rq_uuid_random();
-        (void) snprintf(port, sizeof port, "%u", n->port);
+        (void) snprintf(port, sizeof port, "%s%u", host_is_here(n->host) ? "127.0.0.1:" : "", n->port);
         FILE *f = cluster_file_create(k->s, fd, "install.sh", 0755);
         if (f == NULL)
                 return false;

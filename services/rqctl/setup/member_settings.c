@@ -13,11 +13,21 @@
 
 enum { FILE_BYTES_MAX = 4 * 1024 * 1024 };
 
-/* Each node has its own. */
+/* A node's identity, addresses and role, and what only the nodes that bootstrap a cluster may have. */
 static const char *const own[] = { "node-id", "http-addr", "http-adv-addr", "raft-addr", "raft-adv-addr",
                                    "bootstrap-expect", "join", "node-cert", "node-key", "node-ca-cert",
                                    "node-verify-client", "node-verify-common-name", "http-cert", "http-key",
-                                   "raft-non-voter" };
+                                   "http-self-url", "raft-non-voter", "raft-priority", "raft-contact-interval",
+                                   "witness", "witness-log-size", "witness-full", "auto-restore" };
+
+static bool is_inherited(const char *key, bool here, bool is_replica) {
+        for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+                if (strcmp(key, own[i]) == 0)
+                        return false;
+        if (here && (strcmp(key, "data-dir") == 0 || strcmp(key, "run-dir") == 0))
+                return false;
+        return !is_replica || strcmp(key, "cdc-config") != 0; /* a replica refuses to start with it */
+}
 
 /* Whose service reads the file. */
 static const struct { const char *key, *service;
@@ -125,9 +135,11 @@ static rq_err take_setting(const char *folder, const char *key, const char *valu
                         (void) snprintf(source, sizeof source, "%s", value);
                 else
                         (void) snprintf(source, sizeof source, "%s/%s", folder, name_of(value));
-                r = here ? read_whole(source, &content)
-                         : take_file(source, value, files[i].service, to_fd, &content, m);
-                if (strcmp(key, "auth") == 0 && !has_join_as && (r >= 0 || here))
+                if (here) /* the value may also be a URL or JSON */
+                        (void) read_whole(source, &content);
+                else
+                        r = take_file(source, value, files[i].service, to_fd, &content, m);
+                if (strcmp(key, "auth") == 0 && !has_join_as && r >= 0)
                         r = add_join_as(&content, m);
         }
         return r;
@@ -147,7 +159,7 @@ static rq_err take_drop_ins(int to_fd, member_settings *m) {
         return r;
 }
 
-rq_err member_settings_read(const char *folder, int to_fd, bool here, member_settings *ret) {
+rq_err member_settings_read(const char *folder, int to_fd, bool here, bool is_replica, member_settings *ret) {
         RQ_CLEANUP(file_closep) FILE *file = open_configuration(folder);
         char line[SETTING_BYTES], whole[SETTING_BYTES], join_as[SETTING_BYTES];
         const char *key, *value;
@@ -157,12 +169,10 @@ rq_err member_settings_read(const char *folder, int to_fd, bool here, member_set
         rq_err r = RQ_OK;
         while (r >= 0 && fgets(line, sizeof line, file) != NULL) {
                 (void) snprintf(whole, sizeof whole, "%s", line);
-                bool is_own = !split(line, &key, &value);
-                for (size_t i = 0; !is_own && i < sizeof own / sizeof own[0]; i++)
-                        is_own = strcmp(key, own[i]) == 0;
-                if (!is_own)
-                        r = rq_buf_printf(&ret->lines, "%.*s\n", (int) strcspn(whole, "\r\n"), whole);
-                if (!is_own && r >= 0)
+                if (!split(line, &key, &value) || !is_inherited(key, here, is_replica))
+                        continue;
+                r = rq_buf_printf(&ret->lines, "%.*s\n", (int) strcspn(whole, "\r\n"), whole);
+                if (r >= 0)
                         r = take_setting(folder, key, value, to_fd, here, has_join_as, ret);
         }
         return r >= 0 && !here && strcmp(folder, "/etc/rq") == 0 ? take_drop_ins(to_fd, ret) : r;

@@ -18,8 +18,8 @@ void member_settings_done(member_settings *m);
 enum { SETTING_BYTES = 1024 };
 const char *member_setting(const char *folder, const char *key, char value[static SETTING_BYTES]);
 
-/* folder has the member's rq.conf, and its files beside it. They are copied into to_fd, unless the node is to run on
+/* folder has the member's rq.conf, and its files next to it. They are copied into to_fd, unless the node is to run on
  * this machine, too. Errors: RQ_ENOENT (no rq.conf), RQ_ENOMEM. */
-rq_err member_settings_read(const char *folder, int to_fd, bool here, member_settings *ret);
+rq_err member_settings_read(const char *folder, int to_fd, bool here, bool is_replica, member_settings *ret);
 
 #endif

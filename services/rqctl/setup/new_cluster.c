@@ -59,6 +59,19 @@ static bool read_node(const char *word, new_node *ret_node) {
         return is_plain(n.id) && (n.is_address || is_plain(n.host));
 }
 
+rq_err list_add(rq_buf *list, const char *prefix, const char *address) {
+        char element[RQ_ADDRESS_BYTES_MAX];
+        for (size_t at = 0; list->size > 0 && rq_address_next((const char *) list->data, &at, element);)
+                if (strcmp(element + strlen(prefix), address) == 0)
+                        return RQ_OK;
+        return rq_buf_printf(list, "%s%s%s", list->size > 0 ? "," : "", prefix, address);
+}
+
+/* As cluster_member's is_unaddressed. */
+static bool is_unaddressed(const new_cluster *k, const new_node *n) {
+        return n->is_replica && !k->here && host_is_here(n->host);
+}
+
 /* --- files --------------------------------------------------------------------------- */
 
 static bool write_configuration(const new_cluster *k, const new_node *n, int fd) {
@@ -68,12 +81,14 @@ static bool write_configuration(const new_cluster *k, const new_node *n, int fd)
                 return false;
         (void) fprintf(f, "# Node %s of a new cluster. rqd(8) describes each line.\nnode-id = %s\n", n->id,
                        n->id);
-        if (n->is_address || k->here)
+        if (n->is_address || host_is_here(n->host))
                 (void) fprintf(f, "http-addr = %s\nraft-addr = %s\n", node_address(n, n->port, text),
                                node_address(n, n->port + 1, own));
         else /* a name may stand for an address that this machine sees as another one */
                 (void) fprintf(f, "http-addr = :%u\nhttp-adv-addr = %s\nraft-addr = :%u\nraft-adv-addr = %s\n",
                                n->port, node_address(n, n->port, text), n->port + 1, node_address(n, n->port + 1, own));
+        if (n->is_replica)
+                (void) fputs("raft-non-voter = true\n", f);
         if (k->join != NULL) {
                 (void) fprintf(f, "join = %s\n", k->join);
         } else if (k->count > 1) {
@@ -111,6 +126,19 @@ static bool certify(const new_cluster *k, const new_node *n, int fd) {
         return r == RQ_OK;
 }
 
+static bool write_node_files(new_cluster *k, const new_node *n) {
+        RQ_CLEANUP(rq_closep) int fd = openat(k->folder_fd, n->id, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        const rq_err r = k->like[0] != '\0' ? member_settings_read(k->like, fd, k->here, n->is_replica, &k->settings)
+                                            : RQ_OK;
+        if (r < 0) {
+                session_error(k->s, "cannot read %s/rq.conf: %s", k->like, rq_err_text(r));
+                return false;
+        }
+        return write_configuration(k, n, fd) && certify(k, n, fd) &&
+               cluster_file_copy(k->s, k->folder_fd, "nodes-ca.pem", fd, 0644) &&
+               (!k->secure || secure_cluster_write_node(k, fd)) && (k->here || install_script_write(k, n, fd));
+}
+
 static bool write_node(new_cluster *k, const new_node *n) {
         if (mkdirat(k->folder_fd, n->id, 0700) < 0) {
                 session_error(k->s, "%s/%s: %s%s", k->folder, n->id, strerror(errno),
@@ -118,14 +146,10 @@ static bool write_node(new_cluster *k, const new_node *n) {
                                                 "certificates, run rqctl certificates renew" : "");
                 return false;
         }
-        RQ_CLEANUP(rq_closep) int fd = openat(k->folder_fd, n->id, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (k->like[0] != '\0' && member_settings_read(k->like, fd, k->here, &k->settings) < 0) {
-                session_error(k->s, "cannot read %s/rq.conf", k->like);
-                return false;
-        }
-        return write_configuration(k, n, fd) && certify(k, n, fd) &&
-               cluster_file_copy(k->s, k->folder_fd, "nodes-ca.pem", fd, 0644) &&
-               (!k->secure || secure_cluster_write_node(k, fd)) && (k->here || install_script_write(k, n, fd));
+        const bool is_written = write_node_files(k, n);
+        if (!is_written)
+                cluster_directory_remove(k->folder_fd, n->id);
+        return is_written;
 }
 
 /* A command of what comes next: a line, or for programs an element of an array. */
@@ -149,13 +173,14 @@ __attribute__((format(printf, 2, 3))) static void say_command(const new_cluster 
 static void say_nodes(const new_cluster *k, const char *folder) {
         for (int i = 0; i < k->count; i++) {
                 const new_node *n = &k->nodes[i];
+                const char *host = is_unaddressed(k, n) ? n->id : n->host;
                 if (k->here)
                         say_command(k, "rqd -config %s/%s/rq.conf %s/%s/data &", folder, n->id, folder, n->id);
                 else
-                        say_command(k, strchr(n->host, ':') != NULL
+                        say_command(k, strchr(host, ':') != NULL
                                                ? "scp -r %s/%s 'root@[%s]:' && ssh root@%s sh %s/install.sh"
                                                : "scp -r %s/%s root@%s: && ssh root@%s sh %s/install.sh",
-                                    folder, n->id, n->host, n->host, n->id);
+                                    folder, n->id, host, host, n->id);
                 (void) fputs(k->s->style.form == ROWS_JSON ? "," : "", k->s->out);
         }
 }
@@ -184,7 +209,12 @@ static void say_next(const new_cluster *k, const char *typed_folder, bool is_new
         const bool json = k->s->style.form == ROWS_JSON;
         char text[HOST_BYTES + 16], folder[SHELL_WORD_BYTES], first[HOST_BYTES + 18];
         FILE *out = k->s->out;
-        const char *address = node_address(&k->nodes[0], k->nodes[0].port, text);
+        const new_node *n = &k->nodes[0];
+        const char *address = node_address(n, n->port, text);
+        if (n->is_replica && !k->here && k->urls.size > 0) { /* it may be out of reach: ask the first voter */
+                const char *voter = (const char *) k->urls.data + strlen("https://");
+                (void) snprintf(text, sizeof text, "%.*s", (int) strcspn(voter, ","), voter);
+        }
         (void) snprintf(first, sizeof first, address[0] == '[' ? "'%s'" : "%s", address); /* a shell's pattern */
         (void) shell_word(typed_folder, folder);
         if (json) {
@@ -204,6 +234,10 @@ static void say_next(const new_cluster *k, const char *typed_folder, bool is_new
                 say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder, first);
         if (json)
                 (void) fputs("]}\n", out);
+        else if (is_unaddressed(k, n))
+                (void) fprintf(out, "\n%s listens only on its own machine, so ssh reaches that by the name %s. Without "
+                                    "such a host, copy %s/%s there, following links, and run its install.sh as root.\n",
+                               n->id, n->id, folder, n->id);
         else if (is_new && !k->secure)
                 (void) fprintf(out, "\nThe cluster has no authentication: anyone who can reach it has full access. "
                                     "Use rqctl init --secure, or see -auth in rqd(8).\n"
@@ -241,8 +275,8 @@ static bool understand(new_cluster *k, int count, char **words) {
 static bool list_urls(new_cluster *k) {
         char text[HOST_BYTES + 16];
         for (int i = 0; i < k->count; i++)
-                if (rq_buf_printf(&k->urls, "%shttps://%s", i > 0 ? "," : "",
-                                  node_address(&k->nodes[i], k->nodes[i].port, text)) < 0) {
+                if (!k->nodes[i].is_replica &&
+                    list_add(&k->urls, "https://", node_address(&k->nodes[i], k->nodes[i].port, text)) < 0) {
                         session_error(k->s, "out of memory");
                         return false;
                 }
@@ -268,38 +302,82 @@ static void write_all(new_cluster *k, const char *folder) {
 
 /* --- one more node --------------------------------------------------------------------- */
 
-/* The members are those whose directories are here. Without any, the node is the cluster's only one. */
-static bool find_members(new_cluster *k, const new_node *n) {
-        RQ_CLEANUP(rq_buf_done) rq_buf join = {0};
-        RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
+/* Chooses the voter whose settings the node copies, and with that whether rqd runs the node from its directory. */
+static bool choose_model(new_cluster *k, const new_node *n, const cluster_members *members) {
+        const cluster_member *model = NULL;
         char own_id[SETTING_BYTES];
-        if (!cluster_members_list(k->s, k->folder, &members))
-                return false;
+        bool is_on_model = false;
         (void) member_setting("/etc/rq", "node-id", own_id);
-        for (const cluster_member *m = members.all; m < members.all + members.count; m++) {
+        for (const cluster_member *m = members->all; m < members->all + members->count; m++) {
+                if (m->is_replica || strcmp(m->id, n->id) == 0)
+                        continue;
+                const bool is_this = !m->is_witness && own_id[0] != '\0' && strcmp(own_id, m->id) == 0 &&
+                                     (m->is_packaged || !host_is_here(n->host));
+                if (model == NULL || model->is_witness || is_this) {
+                        model = m;
+                        is_on_model = is_this;
+                }
+        }
+        k->here = host_is_here(n->host) && (model == NULL || !model->is_packaged);
+        if (model == NULL)
+                return true;
+        /* On a member, its installed files are the current ones. */
+        (void) snprintf(k->like, sizeof k->like, "%s", is_on_model ? "/etc/rq" : model->directory);
+        if (n->is_replica || !host_is_here(n->host) || host_is_here(model->host))
+                return true;
+        session_error(k->s, "the other voters cannot reach %s at %s. Give it its machine's address, or pass --replica "
+                      "for a read replica", n->id, n->host);
+        return false;
+}
+
+/* Lists the voters. A replica's address may mean another machine, or none, outside of its site. */
+static bool list_voters(new_cluster *k, const new_node *n, const cluster_members *members) {
+        RQ_CLEANUP(rq_buf_done) rq_buf join = {0};
+        char own[HOST_BYTES + 16];
+        bool has_others = false;
+        (void) node_address(n, n->port + 1, own);
+        for (const cluster_member *m = members->all; m < members->all + members->count; m++) {
                 if (strcmp(m->id, n->id) == 0)
                         continue;
-                (void) rq_buf_printf(&join, "%s%s", join.size > 0 ? "," : "", m->raft_address);
-                if (!m->is_witness)
-                        (void) rq_buf_printf(&k->urls, "https://%s,", m->http_address);
-                /* On a member its own files are those of today. */
-                const bool is_this = !k->here && own_id[0] != '\0' && strcmp(own_id, m->id) == 0;
-                if (k->like[0] == '\0' || is_this)
-                        (void) snprintf(k->like, sizeof k->like, "%s", is_this ? "/etc/rq" : m->directory);
+                has_others = true;
+                const bool has_same_address = strcmp(m->raft_address, own) == 0;
+                if (has_same_address && !m->is_replica && !n->is_replica)
+                        session_warning(k->s, "%s has the same address as %s, but two voters cannot share one. For a "
+                                        "read replica, pass --replica", n->id, m->id);
+                if ((!m->is_replica && !has_same_address && list_add(&join, "", m->raft_address) < 0) ||
+                    (cluster_member_is_for_clients(m) && list_add(&k->urls, "https://", m->http_address) < 0)) {
+                        session_error(k->s, "out of memory");
+                        return false;
+                }
         }
-        k->join = join.size > 0 ? (char *) RQ_TAKE(join, (rq_buf) {0}).data : NULL;
+        if (join.size == 0 && (has_others || n->is_replica)) {
+                session_error(k->s, "%s has no voter that %s could join at an address other than its own, %s",
+                              k->folder, n->id, own);
+                return false;
+        }
+        k->join = (char *) RQ_TAKE(join, (rq_buf) {0}).data;
+        return list_urls(k);
+}
+
+/* The members are those whose directories are here. Without any, the node is the cluster's only one. */
+static bool find_members(new_cluster *k, const new_node *n) {
+        RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
+        if (!cluster_members_list(k->s, k->folder, &members) || !choose_model(k, n, &members) ||
+            !list_voters(k, n, &members))
+                return false;
         if (members.count == 0)
                 session_warning(k->s, "%s has no other node, so %s is configured as a cluster of one. If it is running "
                                 "and only needs new certificates, do not install it: run rqctl certificates renew",
                                 k->folder, n->id);
-        return list_urls(k);
+        return true;
 }
 
 void control_add(control *c, int count, char **words) {
         new_cluster k = { .s = &c->s, .folder_fd = open(c->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), .count = 1 };
         RQ_CLEANUP(rq_freep) char *word = NULL;
         (void) count;
-        if (asprintf(&word, strchr(words[1], '=') != NULL ? "%s" : "%s=%s", words[1], words[1]) < 0)
+        if (asprintf(&word, strchr(words[1], '=') != NULL ? "%s" : "%s=%s", words[1],
+                     c->replica ? "localhost" : words[1]) < 0)
                 word = NULL;
         k.folder = realpath(c->folder, NULL);
         if (word == NULL || !read_node(word, &k.nodes[0]))
@@ -313,10 +391,11 @@ void control_add(control *c, int count, char **words) {
                 if (authority_is_due(k.nodes_ca) || authority_is_due(k.clients_ca))
                         session_warning(&c->s, "the CA expires before the new certificates do. After installing the "
                                                "node, run rqctl certificates renew, which also renews the CA");
-                k.here = host_is_here(k.nodes[0].host);
+                k.nodes[0].is_replica = c->replica;
                 k.secure = faccessat(k.folder_fd, PROFILE_NAME, F_OK, 0) == 0;
                 if (find_members(&k, &k.nodes[0]) && write_node(&k, &k.nodes[0]) &&
-                    (!k.secure || secure_cluster_update_clients(k.s, k.folder, (const char *) k.urls.data))) {
+                    (!k.secure || c->replica ||
+                     secure_cluster_update_clients(k.s, k.folder, (const char *) k.urls.data))) {
                         say_next(&k, c->folder, false);
                         (void) fprintf(stderr, "%.*s", (int) k.settings.missing.size,
                                        (const char *) k.settings.missing.data);

@@ -14,6 +14,7 @@ typedef struct new_node {
         char id[NAME_BYTES], host[HOST_BYTES];
         unsigned port;     /* for clients; the next one is for the other nodes */
         bool is_address;   /* host is an IP address */
+        bool is_replica;
 } new_node;
 
 typedef struct new_cluster {
@@ -25,8 +26,8 @@ typedef struct new_cluster {
         char *folder;      /* as an absolute path */
         int folder_fd;
         authority *nodes_ca, *clients_ca;
-        rq_buf urls;       /* of the existing and the new nodes, as a C string with commas */
-        char *join;        /* the Raft addresses of the existing nodes; NULL: the cluster is new */
+        rq_buf urls;       /* of the existing and the new voters, as a C string with commas */
+        char *join;        /* the Raft addresses of the existing voters; NULL: the cluster is new */
         char like[PATH_MAX];      /* the directory with a member's rq.conf, */
         member_settings settings; /* and what the new node copies from it */
 } new_cluster;
@@ -36,6 +37,9 @@ static inline const char *node_address(const new_node *n, unsigned port, char te
         (void) snprintf(text, HOST_BYTES + 16, "%s%s%s:%u", v6 ? "[" : "", n->host, v6 ? "]" : "", port);
         return text;
 }
+
+/* new_cluster.c. Adds an element to a C string with commas, unless it is there. */
+rq_err list_add(rq_buf *list, const char *prefix, const char *address);
 
 /* install_script.c. fd: the node's directory. */
 bool install_script_write(const new_cluster *k, const new_node *n, int fd);

@@ -129,6 +129,8 @@ static bool is_literal(const char *host) {
 
 static bool is_this_machine(const cluster_member *node) {
         char own[SETTING_BYTES];
+        if (node->is_replica) /* its address need not be unique */
+                return strcmp(member_setting("/etc/rq", "node-id", own), node->id) == 0;
         return rq_host_is_own(node->host) ||
                strcmp(member_setting("/etc/rq", "raft-adv-addr", own), node->raft_address) == 0;
 }
@@ -193,10 +195,13 @@ static bool await_port(const renewal *job, const target *t, size_t id, uint64_t 
         char why[SERVED_WHY_BYTES], loopback[32];
         served_question q = { .address = address, .ssh = t->files.ssh, .ca = ca_of(job, id),
                               .expected = t->issued[id] };
-        served result = served_certificate_check(&q, why);
-        if (result == SERVED_NOTHING && node->is_packaged && !http_cancelled) {
+        /* From here, a replica's address may lead to another node. */
+        const bool is_elsewhere = node->is_replica && node->is_packaged && q.ssh != NULL;
+        served result = node->is_unaddressed && is_elsewhere ? SERVED_NOTHING : served_certificate_check(&q, why);
+        if ((is_elsewhere ? result != SERVED_EXPECTED : result == SERVED_NOTHING && node->is_packaged) &&
+            !http_cancelled) {
                 (void) snprintf(loopback, sizeof loopback, "localhost%.8s", strrchr(address, ':'));
-                q.address = is_literal(node->host) ? address : loopback;
+                q.address = is_literal(node->host) || node->is_unaddressed ? address : loopback;
                 q.from = q.ssh != NULL ? node->host : NULL;
                 result = served_certificate_check(&q, why);
         }
@@ -228,7 +233,8 @@ static bool confirm(const renewal *job, const target *t, uint64_t deadline_us) {
 
 static bool has_directory(const renewal *job, const json_value *member) {
         for (size_t i = 0; i < job->members.count; i++)
-                if (document_is(json_member(member, "addr"), job->members.all[i].raft_address) ||
+                if ((!job->members.all[i].is_replica &&
+                     document_is(json_member(member, "addr"), job->members.all[i].raft_address)) ||
                     document_is(json_member(member, "id"), job->members.all[i].id))
                         return true;
         return false;
@@ -245,7 +251,7 @@ static void find_other_members(const renewal *job) {
                 http.insecure = false;
                 http.timeout_ms = REQUEST_MS;
                 http.ca_file = http.ca_file ?: path_in(c->folder, "clients-ca.pem", ca);
-                if (job->targets[i].files.is_witness ||
+                if (job->targets[i].files.is_witness || job->targets[i].files.node->is_unaddressed ||
                     !document_ask(&http, "GET", "nodes?ver=2&nonvoters&timeout=1s", &r.answer, &r.tree, &r.root))
                         continue;
                 for (const json_value *n = document_first(r.root, "nodes"); n != NULL; n = n->next)

@@ -106,13 +106,19 @@ static rq_bytes said(const rq_buf *output, const char *name) {
 
 static bool read_machine(session *s, renewal_files *files) {
         RQ_CLEANUP(rq_buf_done) rq_buf script = {0}, output = {0};
-        rq_err r = rq_buf_printf(&script, "%ssay time \"$(date +%%s)\"\nsay witness \"$(setting witness)\"", functions);
+        rq_err r = rq_buf_printf(&script, "%ssay time \"$(date +%%s)\"\nsay witness \"$(setting witness)\"\n"
+                                          "say id \"$(setting node-id)\"", functions);
         for (size_t i = 0; i < RENEWAL_FILE_COUNT && r >= 0; i++) {
                 r = rq_buf_printf(&script, "\nshow %zu", i);
                 r = r < 0 ? r : append_path(&script, i);
         }
         if (!run(s, files, r, &script, &output))
                 return false;
+        if (files->node->is_replica && !rq_bytes_equal(said(&output, "id"), rq_bytes_text(files->node->id))) {
+                session_error(s, "%s (%s): that machine runs another node. Renew this replica alone, with an --ssh "
+                                 "command that reaches its site", files->node->id, files->node->host);
+                return false;
+        }
         files->is_witness = rq_bytes_equal(said(&output, "witness"), rq_bytes_text("true"));
         files->now_s = strtoll((const char *) said(&output, "time").data, NULL, 10);
         for (size_t i = 0; i < RENEWAL_FILE_COUNT; i++) {

@@ -62,11 +62,15 @@ static bool write_users(const new_cluster *k) {
 }
 
 static bool write_profile(const new_cluster *k, int fd, const char *more) {
+        const new_node *n = &k->nodes[0]; /* only a replica's own profile lists it */
+        char text[HOST_BYTES + 16];
         return write_private(k, fd, PROFILE_NAME,
                              "# How rqctl and rqsql reach the cluster. See PROFILES in rqsql(1).\n"
-                             "%snodes = %s\nca-cert = clients-ca.pem\nuser = admin\n"
+                             "%snodes = %s%s%s\nca-cert = clients-ca.pem\nuser = admin\n"
                              "password-file = " ADMIN_PASSWORD_FILE "\n",
-                             more, (const char *) k->urls.data);
+                             more, k->urls.size > 0 ? (const char *) k->urls.data : "",
+                             n->is_replica ? ",https://" : "",
+                             n->is_replica ? node_address(n, n->port, text) : "");
 }
 
 static bool write_proxy(const new_cluster *k) {
@@ -155,8 +159,8 @@ void secure_cluster_forget_node(session *s, const char *id) {
         }
         bool ok = cluster_members_read(s, directory, &members);
         for (size_t i = 0; ok && i < members.count; i++)
-                ok = members.all[i].is_witness ||
-                     rq_buf_printf(&urls, "%shttps://%s", urls.size > 0 ? "," : "", members.all[i].http_address) >= 0;
+                ok = !cluster_member_is_for_clients(&members.all[i]) ||
+                     list_add(&urls, "https://", members.all[i].http_address) >= 0;
         if (ok && urls.size > 0)
                 (void) secure_cluster_update_clients(s, directory, (const char *) urls.data);
 }

@@ -68,6 +68,7 @@ typedef struct control {
         bool pod;               /* --pod */
         const char *folder;     /* --dir */
         bool secure;            /* of init */
+        bool replica;           /* of node add */
         const char *ssh;        /* of install and certificates renew, or NULL */
         uint64_t wait_us;       /* of those and migrate; 0: the default */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */

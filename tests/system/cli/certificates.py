@@ -35,8 +35,10 @@ if os.path.exists(machine + "/down"):
     sys.exit(255)
 if "-W" in words:
     host, port = words[words.index("-W") + 1].rsplit(":", 1)
-    with open(machine + "/hidden-port") as f:
-        peer = socket.create_connection((host, int(f.read())))
+    if os.path.exists(machine + "/hidden-port"):
+        with open(machine + "/hidden-port") as f:
+            port = f.read()
+    peer = socket.create_connection((host, int(port)))
     while True:
         source, target = (0, peer.fileno()) if 0 in select.select([0, peer], [], [])[0] else (peer.fileno(), 1)
         if not os.write(target, os.read(source, 65536)):
