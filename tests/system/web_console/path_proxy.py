@@ -48,6 +48,13 @@ class Passage(socketserver.BaseRequestHandler):
                 return
             data += more
         head, body = data.split(b"\r\n\r\n", 1)
+        # As nginx does. Closing a connection with an unread body would reset it, and the browser would miss the response.
+        length = re.search(rb"(?i)\r\ncontent-length: *(\d+)", head)
+        while length and len(body) < int(length[1]):
+            more = client.recv(65536)
+            if not more:
+                return
+            body += more
         method, target, rest = head.split(b" ", 2)
         if not target.startswith(proxy.path + b"/"):
             proxy.strays.append(target.decode())
