@@ -1,8 +1,10 @@
 #include "upstream/upstream.h"
 
+#include <linux/sockios.h>
 #include <llhttp.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 
 #include "base/assert.h"
 #include "base/cleanup.h"
@@ -14,6 +16,8 @@ enum {
         SLICES_MAX      = 16,        /* in one loop iteration */
         KEEPALIVE_S     = 15,        /* TCP's, for a connection that is dropped while its node stays healthy */
         KEEPALIVE_COUNT = 3,
+        FIRST_ACK_MS    = 5000,      /* a used connection that acknowledges nothing of a request for so long is dead */
+        JIFFIES_MS      = 20,        /* by which the kernel's count of that time may be short */
         OWN_BYTES       = 16 * 1024, /* with the response's head */
         IDLE_MAX        = 512,       /* for each node */
         OPENING_MAX     = 16,        /* likewise, for tickets */
@@ -31,6 +35,7 @@ struct upstream {
         unsigned generation;
         rq_list entry;                     /* in the pool's idle or opening list */
         uint64_t listed_us;
+        rq_timer first_ack;
         quota_hold share;
         uint64_t owner;                    /* of the last ticket */
         const upstream_handlers *handlers; /* NULL: listed, or closed from a handler */
@@ -46,6 +51,8 @@ struct upstream {
 };
 
 static void destroy(upstream *u) {
+        if (u->first_ack.event != NULL)
+                rq_timer_done(&u->first_ack);
         transport_done(&u->transport);
         rq_buf_done(&u->lines);
         free(u->tls_problem);
@@ -70,6 +77,7 @@ static void serve_soon(upstream_pool *pool) {
 }
 
 static void end_use(upstream *u) {
+        rq_timer_cancel(&u->first_ack);
         u->pool->busy_count--;
         quota_release(&u->share);
         serve_soon(u->pool);
@@ -365,6 +373,24 @@ static void on_tls_failed(void *arg, const char *problem) {
                 u->tls_problem = strdup(problem);
 }
 
+static bool has_unacknowledged(const upstream *u) {
+        int bytes = 0;
+        return ioctl(u->transport.fd, SIOCOUTQ, &bytes) == 0 && bytes > 0;
+}
+
+/* After a change of this machine's address or NAT mapping, the pool's connections are dead, while probes find the node
+ * healthy on new ones. TCP_USER_TIMEOUT would also end an upload that the node throttles. */
+static void on_first_ack_due(void *arg) {
+        upstream *u = arg;
+        struct tcp_info info;
+        socklen_t size = sizeof info;
+        if (u->has_head || getsockopt(u->transport.fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
+            info.tcpi_last_ack_recv < FIRST_ACK_MS - JIFFIES_MS || !has_unacknowledged(u))
+                return;
+        upstream_pool_close_idle(u->pool, rq_clock_mono_us() - (uint64_t) FIRST_ACK_MS * 1000);
+        fail(u, "the connection is dead");
+}
+
 static void set_options(int fd) {
         static const struct { int level, name, value; } options[] = {
                 { IPPROTO_TCP, TCP_NODELAY, 1 },
@@ -395,11 +421,13 @@ static rq_err open_connection(upstream_pool *pool, uint64_t owner, upstream **re
         if (r < 0)
                 return r;
         u->transport.owner = owner;
-        if (has_failed) {
+        r = rq_timer_init(&u->first_ack, pool->loop, on_first_ack_due, u);
+        if (r >= 0 && has_failed)
                 stop_writing(u, error);
-        } else if (pool->tls != NULL &&
-                   (r = transport_connect_tls(&u->transport, pool->tls, pool->host, on_tls_failed)) < 0) {
-                transport_done(&u->transport);
+        else if (r >= 0 && pool->tls != NULL)
+                r = transport_connect_tls(&u->transport, pool->tls, pool->host, on_tls_failed);
+        if (r < 0) {
+                destroy(RQ_TAKE(u, NULL));
                 return r;
         }
         pool->opened_count++;
@@ -433,6 +461,8 @@ rq_err upstream_send(upstream_pool *pool, const upstream_request *request, const
         u->is_head = request->is_head;
         u->was_sent = u->has_head = u->has_end = false;
         u->was_used = true;
+        if (u->is_reused)
+                rq_timer_set(&u->first_ack, (uint64_t) FIRST_ACK_MS * 1000);
         pool->busy_count++;
         if (request->ticket != NULL) {
                 u->owner = request->ticket->owner;

@@ -166,6 +166,8 @@ def sites_without_an_address(c):
     c.expect(1, "rqctl certificates renew --ssh './machine-ssh -- s1' s2", "runs another node")
 
     c.expect(0, f"ip -n {net.name(2)} addr flush dev eth0 && ip -n {net.name(2)} addr add {net.host(76)}{net.MASK} dev eth0")
+    first = sites[0].post(token, "/db/execute", ["INSERT INTO t SELECT min(a) FROM t"])
+    c.check("rows_affected" in first, f"the first write from the new address: {first}")
     write_everywhere(4)
 
     c.expect(0, f"ip -n {net.name(2)} link set eth0 down")
