@@ -2,6 +2,7 @@
 """Appends arrive after a node has decided to give up its log for a snapshot, and before it has done so.
 
 Both happen in one iteration of its event loop. A relay withholds the appends, and signals hold rq-consensus at that point.
+The node is a voter: a read replica gets its appends and its snapshot on one connection.
 """
 
 import contextlib
@@ -98,7 +99,7 @@ def start_with_an_empty_store(node):
 
 def an_append_cancels_the_rebase(c):
     others, relay = list(c.cluster(2, PATIENT)), Relay()
-    node = c.node("r1", "-join", others[0].raft_address(), "-raft-non-voter", "-raft-adv-addr", relay.address, "-watchdog", "10m", *PATIENT, start=False)
+    node = c.node("n3", "-join", others[0].raft_address(), "-raft-adv-addr", relay.address, "-watchdog", "10m", *PATIENT, start=False)
     relay.target = ("127.0.0.1", int(node.raft_address().rsplit(":", 1)[1]))
     node.start()
     node.wait_ready(LONG)
