@@ -160,7 +160,7 @@ def check_monitor(t, chart):
         found = monitor(*OPTIONS["HTTPS"], *settings).get("tlsConfig")
         t.check(found == wanted, "HTTPS with %s: %s" % (settings, found))
     with open(os.path.join(ROOT, "packaging", "monitoring", "rq-alerts.yml"), encoding="utf-8") as f:
-        jobs = re.search(r'up\{job=~"(.*?)"\}', f.read())[1]
+        jobs = re.search(r'up\{job=~"(.*?)"', f.read())[1]
     for release in ("rq", "shop", "rq-shop"):
         manifests = chart.decode(chart.helm("template", release, CHART).stdout)[0]
         job = next(m["metadata"]["name"] for m in manifests if m["kind"] == "Service" and "rq/clients" in m["metadata"]["labels"])
