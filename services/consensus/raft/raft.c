@@ -102,7 +102,10 @@ rq_err raft_restored(raft *r) {
 }
 
 void raft_output_reset(raft_output *out) {
-        memset(out, 0, sizeof *out);
+        /* raft_send() initializes each message, and all of them would cost more than a step. */
+        const size_t first = offsetof(raft_output, message_count);
+        _Static_assert(offsetof(raft_output, message_count) == sizeof out->messages, "only messages come before it");
+        memset((char *) out + first, 0, sizeof *out - first);
 }
 
 /* --- effects ---------------------------------------------------------------- */
