@@ -28,6 +28,7 @@ enum {
         DETOUR_LEVEL           = 8, /* the leader passes on messages between the gateways of read replicas */
         QUEUED_LOCK_LEVEL      = 8, /* a request for the write lock waits for as long as the coordinator probes */
         REPLICAS_LEVEL         = 8, /* read replicas call only voters, and nobody calls them; there may be over 31 */
+        REPAIR_LEVEL           = 8, /* a store repairs one database from any other member's store */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */

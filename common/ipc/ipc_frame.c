@@ -48,6 +48,10 @@ bool ipc_type_is_known(uint16_t type) {
         case IPC_HORIZON:
         case IPC_VISIBLE:
         case IPC_DATABASES_FULL:
+        case IPC_RELAY:
+        case IPC_RELAY_PEERS:
+        case IPC_REPAIR_STATE:
+        case IPC_COPY_CONFIRMED:
         case IPC_ACCESS_STATE:
         case IPC_QUERY:
         case IPC_CREDIT:

@@ -81,6 +81,8 @@ typedef enum ipc_type {
         IPC_HORIZON        = 43, /* store <-> consensus: what any node has made visible (minor 16, with the next) */
         IPC_VISIBLE        = 44, /* consensus <-> store: what this store has made visible */
         IPC_DATABASES_FULL = 45, /* store -> consensus: the databases that are above their size limit (minor 17) */
+        IPC_RELAY          = 46, /* store <-> consensus: to or from another node's store (minor 20, with the next) */
+        IPC_RELAY_PEERS    = 47, /* consensus -> store: the members whose stores it can reach */
 
         IPC_QUERY          = 48, /* gateway -> store: a read that needs no index */
         IPC_CREDIT         = 49, /* gateway -> store: more bytes of a result may be sent */
@@ -88,6 +90,9 @@ typedef enum ipc_type {
         IPC_RESULT         = 51, /* store -> gateway: piece of the answer */
         IPC_CHECKPOINT     = 52, /* gateway -> store: make one soon; STATUS tells when (minor 4) */
         IPC_ACCESS_STATE   = 53, /* store -> gateway: the access catalog's index (minor 18) */
+
+        IPC_REPAIR_STATE   = 54, /* store -> consensus: damaged and repaired databases (minor 20, with the next) */
+        IPC_COPY_CONFIRMED = 55, /* consensus -> store: a repaired database no longer depends on its source */
 
         IPC_SNAPSHOT_OPEN   = 80, /* consensus -> store: an image of the database (minor 3, with all that follow) */
         IPC_SNAPSHOT_HEAD   = 81, /* store -> consensus: what it is */

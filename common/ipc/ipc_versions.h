@@ -35,6 +35,7 @@ enum {
         IPC_MINOR_DATABASE_MARKS = 18, /* an older service would take all marks for the default database's */
         IPC_MINOR_NEW_DATABASES  = 19, /* an older gateway would take AccessState.only_new for all databases */
         IPC_MINOR_HANDOVER       = 20,
+        IPC_MINOR_REPAIR         = 20,
 };
 
 #endif

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "database/regexp.h"
 #include "disk/compressor.h"
+#include "disk/damage.h"
 #include "disk/files_io.h"
 #include "disk/free_room.h"
 #include "disk/image.h"
@@ -47,6 +48,7 @@ struct files {
         char *database_path;
         runtime_record *record;
         recovery found;
+        damage_record damage;
         vfs *vfs;
         history *history;
         compressor *compressor;
@@ -197,6 +199,7 @@ static rq_err open_parts(files *f, const files_options *options, int folder_fd, 
                          rq_buf *problem) {
         const store_settings settings = { .foreign_keys = options->foreign_keys };
         uint64_t began_us = rq_clock_mono_us();
+        f->damage = DAMAGE_RECORD_INIT;
         rq_err r = recover(f->io, folder_fd, folder_path, f->record, &settings, &f->found, problem);
         if (r < 0)
                 return r;
@@ -315,6 +318,8 @@ files *files_free(files *f) {
         free(f);
         return NULL;
 }
+
+damage_record *files_damage(files *f) { return &f->damage; }
 
 /* Connections */
 

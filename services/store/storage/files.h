@@ -180,6 +180,10 @@ int files_folder_fd(const files *f);
 /* Whether files_swap() was done: nothing is committed to these files any more. Writer. */
 bool files_swapped(const files *f);
 
+/* What is known to be wrong with these files (damage.h). Any thread. */
+struct damage_record;
+struct damage_record *files_damage(files *f);
+
 /* For views of the database (view.h). Any thread. */
 struct vfs;
 struct vfs *files_vfs(const files *f);
