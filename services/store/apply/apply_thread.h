@@ -28,6 +28,9 @@ typedef enum apply_condition {
          * (execute/obstacle.h). */
         APPLY_STUCK,
         APPLY_STOPPED, /* this program can't apply what came, and never will */
+        /* The next entry has met a damaged page, and was rolled back. It stays queued with all later ones, and isn't
+         * tried again. Readers and checkpoints continue, unless files_broken(): it had committed a part of itself. */
+        APPLY_DAMAGED,
         APPLY_ENDED,   /* after apply_thread_finish */
         /* The database was replaced: open the files anew (disk/swap.h). The thread takes no more
          * records. */
@@ -36,7 +39,7 @@ typedef enum apply_condition {
 
 typedef struct apply_status {
         apply_condition condition;
-        rq_err error;            /* for RETRYING and STOPPED */
+        rq_err error;            /* for RETRYING, STOPPED and DAMAGED */
         uint64_t failed_index;   /* the entry that is to be applied next */
         uint64_t stuck_index;    /* applier_stuck_index(), which the thread may not have reached yet */
         bool held;               /* applier_is_held() */

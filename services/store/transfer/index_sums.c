@@ -77,7 +77,7 @@ static bool list_indexes(index_sums *s, sqlite3 *db) {
 
 /* Sums up indexes until none is left that nobody has taken. */
 static bool sum_indexes(index_sums *s, sqlite3 *db) {
-        static const char begin[] = "BEGIN; SELECT 1 FROM main.sqlite_schema LIMIT 1";
+        static const char begin[] = "SAVEPOINT sums; SELECT 1 FROM main.sqlite_schema LIMIT 1";
         if (sqlite3_exec(db, begin, NULL, NULL, NULL) != SQLITE_OK)
                 return false;
         for (size_t i; !is_over(s) && (i = atomic_fetch_add(&s->next, 1)) < s->count;) {
@@ -86,7 +86,7 @@ static bool sum_indexes(index_sums *s, sqlite3 *db) {
                 if (!v->is_known)
                         return false;
         }
-        return sqlite3_exec(db, "COMMIT", NULL, NULL, NULL) == SQLITE_OK;
+        return sqlite3_exec(db, "RELEASE sums", NULL, NULL, NULL) == SQLITE_OK;
 }
 
 static void *help(void *arg) {
@@ -135,14 +135,15 @@ bool index_sums_agree(sqlite3 *db, index_sums_open open, void *open_arg, const a
         rq_random_bytes(s.key, sizeof s.key);
         if (rq_sqlite_sums_begin(db, s.key[0], s.key[1]) != SQLITE_OK)
                 return false;
-        const size_t count = begin_helpers(&s, helpers);
+        const bool had_transaction = !sqlite3_get_autocommit(db);
+        const size_t count = open != NULL ? begin_helpers(&s, helpers) : 0;
         if (!is_sound(db) || !sum_indexes(&s, db))
                 atomic_store(&s.failed, true);
         for (size_t i = 0; i < count; i++)
                 rq_assert(pthread_join(helpers[i], NULL) == 0);
         const bool agree = !atomic_load(&s.failed) && do_match(&s, db);
         rq_sqlite_sums_end(db);
-        if (!sqlite3_get_autocommit(db))
+        if (!had_transaction && !sqlite3_get_autocommit(db))
                 (void) sqlite3_exec(db, "ROLLBACK", NULL, NULL, NULL);
         return agree;
 }

@@ -18,7 +18,8 @@ typedef sqlite3 *(*index_sums_open)(void *arg);
 
 /* True: integrity_check would find nothing. False: nothing is known, and integrity_check has to
  * judge. *stop ends it soon, and progress is told of the other threads' work; both may be NULL. The
- * calling thread works on db, which has no statement open. */
+ * calling thread works on db, which has no statement open. If open is NULL, it works alone, and db may be in a
+ * transaction. */
 bool index_sums_agree(sqlite3 *db, index_sums_open open, void *open_arg, const atomic_bool *stop, pulse *progress);
 
 #endif
