@@ -295,7 +295,17 @@ static rq_err on_snapshot(void *arg, ipc_link *link, const ipc_frame *frame) {
         return heard ? handlers[frame->type - IPC_SNAPSHOT_OPEN](s->snapshots, link, frame) : RQ_OK;
 }
 
+static rq_err on_ignored(void *arg, ipc_link *link, const ipc_frame *frame) {
+        (void) arg;
+        (void) link;
+        (void) frame;
+        return RQ_OK;
+}
+
 static const ipc_rule rules[] = {
+        { IPC_RELAY,          IPC_CONSENSUS, SMALL_BODY_BYTES,   IPC_PAYLOAD_BYTES_MAX, on_ignored },
+        { IPC_RELAY_PEERS,    IPC_CONSENSUS, IPC_BODY_BYTES_MAX, 0,                     on_ignored },
+        { IPC_COPY_CONFIRMED, IPC_CONSENSUS, SMALL_BODY_BYTES,   0,                     on_ignored },
         { IPC_COMMITTED,  IPC_CONSENSUS,               SMALL_BODY_BYTES, IPC_PAYLOAD_BYTES_MAX, on_committed },
         { IPC_READ_AT,    IPC_CONSENSUS,               SMALL_BODY_BYTES, IPC_PAYLOAD_BYTES_MAX, on_read_at },
         { IPC_SET_ASIDE,  IPC_CONSENSUS,               SMALL_BODY_BYTES, 0,                     on_set_aside },

@@ -191,7 +191,7 @@ bool store_take_at_once(world *w, sim_node *n, const ipc_frame *frame) {
                            (unsigned long) n->store.now.applied, (unsigned long) n->store.now.term,
                            driver_stream(n->driver)->misfit);
         }
-        return frame->type == IPC_COMMITTED || frame->type == IPC_READ_AT;
+        return frame->type == IPC_COMMITTED || frame->type == IPC_READ_AT || frame->type == IPC_RELAY_PEERS;
 }
 
 static void send_result(world *w, sim_node *n, uint64_t request, raft_index index, uint64_t value) {

@@ -11,6 +11,7 @@ enum { MEMBER_TEXT_MAX = 200 };
 
 struct admission {
         node_context *node;
+        const struct damaged *damaged;
         struct disk_space *disk_space;
         const struct late_node *late_node;
         const struct left_behind *left_behind;
@@ -121,6 +122,8 @@ static bool admits_entry(struct admission *a, uint8_t kind, rq_bytes body, refus
 }
 
 static bool database_admits(const struct admission *a, const admission_write *write, refusal *ret_refusal) {
+        if (!damaged_admits(a->damaged, write->database, (uint8_t) write->kind, write->body, ret_refusal))
+                return false;
         if (write->database == DEFAULT_DATABASE)
                 return true;
         if (!all_support(a, RECORD_DATABASE, (rq_bytes) {0}, ret_refusal))
@@ -157,11 +160,12 @@ bool admission_admits_forwarded(struct admission *a, const driver_forward *forwa
                admits_entry(a, database_record_inner_kind(forward->kind, forward->body), forward->body, ret_refusal);
 }
 
-rq_err admission_init(struct admission *a, node_context *node, struct disk_space *disk_space,
-                      const struct late_node *late_node, const struct left_behind *left_behind,
-                      const struct roster *roster, const struct safety *safety, const struct size_limits *size_limits,
-                      const struct storage *storage) {
+rq_err admission_init(struct admission *a, node_context *node, const struct damaged *damaged,
+                      struct disk_space *disk_space, const struct late_node *late_node,
+                      const struct left_behind *left_behind, const struct roster *roster, const struct safety *safety,
+                      const struct size_limits *size_limits, const struct storage *storage) {
         a->node = node;
+        a->damaged = damaged;
         a->disk_space = disk_space;
         a->late_node = late_node;
         a->left_behind = left_behind;

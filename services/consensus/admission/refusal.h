@@ -16,6 +16,7 @@ typedef enum refusal_kind {
         REFUSAL_LOG_FAILED,
         REFUSAL_STORE_MISMATCH,
         REFUSAL_DATABASE_FULL,   /* a named database is above its size limit */
+        REFUSAL_DATABASE_DAMAGED,
         REFUSAL_TOO_LARGE,       /* for a log entry, or for the witness */
         REFUSAL_WITNESS_LIMITED, /* the witness cannot take the write for now */
         REFUSAL_OTHER,

@@ -123,16 +123,21 @@ static outcomes_member *myself(struct divergence *d) {
         return m;
 }
 
-void divergence_on_fetch(struct divergence *d, const peer_profile *profile) {
+void divergence_withdraw(struct divergence *d) {
         d->asked_index = 0;
         d->node->store.refuted = false;
+        d->node->state_dirty = true;
         d->dispute.id = 0;
-        d->profile = *profile;
         mark_table_done(&d->early_marks);
         do
                 rq_random_bytes(&d->generation, sizeof d->generation);
         while (d->generation == 0);
         (void) myself(d);
+}
+
+void divergence_on_fetch(struct divergence *d, const peer_profile *profile) {
+        d->profile = *profile;
+        divergence_withdraw(d);
 }
 
 void divergence_on_switch(struct divergence *d, uint64_t profile) {
@@ -690,6 +695,13 @@ bool divergence_view_of(const struct divergence *d, raft_id id, divergence_view 
                 .sqlite_version = m->sqlite_version,
         };
         return true;
+}
+
+bool divergence_has_differed(const struct divergence *d, raft_id id) {
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
+                if (d->told[i].id == id)
+                        return d->told[i].logged == OUTCOMES_DIFFERENT;
+        return false;
 }
 
 outcomes_judgement divergence_summary_of(const struct divergence *d, raft_id id) {

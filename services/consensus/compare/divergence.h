@@ -24,6 +24,8 @@ void divergence_on_refuted(struct divergence *d, const peer_refuted *said);
  * marks is forgotten, and it tells them again. profile: with digest 0 the store is of an older
  * build. */
 void divergence_on_fetch(struct divergence *d, const peer_profile *profile);
+/* The same without a FETCH: the store has stopped or replaced one database. */
+void divergence_withdraw(struct divergence *d);
 /* The store has applied a switch of foreign keys, and has this profile now. */
 void divergence_on_switch(struct divergence *d, uint64_t profile);
 void divergence_on_marks(struct divergence *d, const database_mark *marks, size_t count);
@@ -47,6 +49,8 @@ typedef struct divergence_view {
         const char *sqlite_version; /* ""; borrowed */
 } divergence_view;
 bool divergence_view_of(const struct divergence *d, raft_id id, divergence_view *ret_view);
+/* Whether a majority contradicted this member when it was last compared. */
+bool divergence_has_differed(const struct divergence *d, raft_id id);
 /* See outcomes_summarize(). */
 outcomes_judgement divergence_summary_of(const struct divergence *d, raft_id id);
 /* Whether our store, which asks for what follows index, is to get nothing of the log for now. That

@@ -10,6 +10,7 @@ _Static_assert((int) OUTCOME_COMMITTED == (int) RQ__REQUEST_FAILED__OUTCOME__COM
 _Static_assert((int) REASON_STORE_FAILED == (int) RQ__REQUEST_FAILED__REASON__STORE_FAILED &&
                (int) REASON_DISK_FULL == (int) RQ__REQUEST_FAILED__REASON__DISK_FULL &&
                (int) REASON_DATABASE_FULL == (int) RQ__REQUEST_FAILED__REASON__DATABASE_FULL &&
+               (int) REASON_DATABASE_DAMAGED == (int) RQ__REQUEST_FAILED__REASON__DATABASE_DAMAGED &&
                (int) REASON_INVALID == (int) RQ__REQUEST_FAILED__REASON__INVALID, "reasons are those of the message");
 _Static_assert((int) REMOVE_OUTCOME_DONE == (int) RQ__REMOVE_DONE__OUTCOME__DONE &&
                        (int) REMOVE_OUTCOME_TIMEOUT == (int) RQ__REMOVE_DONE__OUTCOME__TIMEOUT &&

@@ -28,6 +28,7 @@ typedef enum answer_reason {
         REASON_INVALID,
         REASON_STORE_FAILED,
         REASON_DATABASE_FULL = 21,
+        REASON_DATABASE_DAMAGED = 25,
 } answer_reason;
 
 /* The request that an answer is for: its gateway's number with the service, and its id. */

@@ -67,6 +67,7 @@ static void on_hello(void *arg) {
         enrollment_on_hello(p->enrollment);
         clocks_on_hello(p->clocks);
         backups_on_hello(p->backups);
+        store_relay_on_hello(p->store_relay);
         p->node->state_dirty = true; /* a member's API address may be known now */
         node_wake(p->node);
 }
@@ -81,6 +82,11 @@ static void on_turn(void *arg, raft_id from, rq_bytes word) {
         const parts *p = arg;
         node_state_send_term(p->node_state); /* it would reset a lock that its leader has just reserved */
         relay_on_peer(p->relay, from, word);
+}
+
+static void on_relay(void *arg, raft_id from, rq_bytes message) {
+        const parts *p = arg;
+        store_relay_on_peer(p->store_relay, from, message);
 }
 
 static void on_alarms(void *arg, raft_id from, bool asks, rq_bytes list) {
@@ -223,7 +229,8 @@ void from_peers_route(parts *p, peers_options *options) {
                 .on_old_copy = on_old_copy, .term_max = term_max, .on_pong = on_pong, .lags = own_lags,
                 .on_turn = on_turn, .on_safety = on_safety, .log_range = log_range, .on_horizon = on_horizon,
                 .on_backups = on_backups, .on_alarms = on_alarms, .on_visit = on_visit, .credentials = credentials,
-                .succession = tell_succession, .on_succeeded = on_succeeded, .on_preference = on_priority, .arg = p,
+                .succession = tell_succession, .on_succeeded = on_succeeded, .on_preference = on_priority,
+                .on_relay = on_relay, .arg = p,
         };
         options->snapshots = (peers_snapshots) {
                 .on_offer = on_offer, .on_chunk = on_chunk, .on_reply = on_reply, .on_wanted = on_wanted,

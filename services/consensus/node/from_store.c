@@ -10,6 +10,7 @@ enum {
         SNAPSHOT_BODY_BYTES = 512,
         APPLIED_BODY_BYTES  = 8192,
         FULL_BODY_BYTES     = 256 * 1024,
+        REPAIR_BODY_BYTES   = 1024 * 1024,
         MARKS_MAX           = 64,
 };
 
@@ -51,6 +52,7 @@ static rq_err on_fetch(void *arg, ipc_link *link, const ipc_frame *frame) {
         };
         p->node->store.out = body->out;
         p->node->store.damaged = false; /* APPLIED follows */
+        (void) damaged_set(p->damaged, NULL, 0); /* so does REPAIR_STATE */
         purge_on_store(p->purge, body->history, body->forgotten_us);
         bool valid = read_uuid(body->database_id, &fetch.database_id);
         const peer_profile profile = profile_of(body);
@@ -136,6 +138,19 @@ static rq_err on_stuck(void *arg, ipc_link *link, const ipc_frame *frame) {
         return RQ_OK;
 }
 
+static rq_err on_repair_state(void *arg, ipc_link *link, const ipc_frame *frame) {
+        const parts *p = arg;
+        (void) link;
+        Rq__RepairState *body = rq__repair_state__unpack(NULL, frame->body.size, frame->body.data);
+        if (body == NULL)
+                return RQ_EPROTO;
+        const rq_err r = damaged_set(p->damaged, body->unwritable, body->n_unwritable);
+        if (r >= 0 && body->withdraws_marks)
+                divergence_withdraw(p->divergence);
+        rq__repair_state__free_unpacked(body, NULL);
+        return r;
+}
+
 static rq_err on_status_get(void *arg, ipc_link *link, const ipc_frame *frame) {
         const parts *p = arg;
         return status_on_get(p->status, link, frame);
@@ -154,6 +169,7 @@ TO_PART(on_snapshot_failed, snapshot_sends,   snapshot_sends_on_failed)
 TO_PART(on_install_state,   snapshot_receipt, snapshot_receipt_on_state)
 TO_PART(on_digest,          digests,          digests_on_digest)
 TO_PART(on_databases_full,  size_limits,      size_limits_on_full)
+TO_PART(on_relay,           store_relay,      store_relay_on_store)
 TO_PART(on_horizon,         horizon,          horizon_on_request)
 TO_PART(on_visible,         horizon,          horizon_on_visible)
 
@@ -166,6 +182,8 @@ static const ipc_rule store_rules[] = {
         { IPC_FETCH,      IPC_STORE, SMALL_BODY_BYTES, 0, on_fetch },
         { IPC_APPLIED,    IPC_STORE, APPLIED_BODY_BYTES, 0, on_applied },
         { IPC_DATABASES_FULL, IPC_STORE, FULL_BODY_BYTES, 0, on_databases_full },
+        { IPC_REPAIR_STATE,   IPC_STORE, REPAIR_BODY_BYTES, 0, on_repair_state },
+        { IPC_RELAY,      IPC_STORE, SMALL_BODY_BYTES, PEER_RELAY_BYTES_MAX, on_relay },
         { IPC_STUCK,      IPC_STORE, SMALL_BODY_BYTES, 0, on_stuck },
         { IPC_HORIZON,    IPC_STORE, SMALL_BODY_BYTES, 0, on_horizon },
         { IPC_VISIBLE,    IPC_STORE, SMALL_BODY_BYTES, 0, on_visible },
@@ -182,6 +200,7 @@ static void on_store_down(void *arg, ipc_link *link) {
         (void) link;
         storage_note_store_full(p->storage, false);
         p->node->store.damaged = p->node->store.blocked = false;
+        store_relay_store_gone(p->store_relay);
         driver_store_gone(p->node->driver);
         p->node->store.last_fetch = (stream_fetch) {0};
         feed_try_again(p->feed);

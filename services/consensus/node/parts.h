@@ -6,6 +6,7 @@
 #define RQ_CONSENSUS_PARTS_H
 
 #include "admission/admission.h"
+#include "admission/damaged.h"
 #include "admission/disk_space.h"
 #include "admission/size_limits.h"
 #include "cluster/backups.h"
@@ -42,6 +43,7 @@
 #include "requests/lock_gate.h"
 #include "requests/relay.h"
 #include "requests/requests.h"
+#include "requests/store_relay.h"
 #include "snapshot/position.h"
 #include "snapshot/snapshot_in.h"
 #include "snapshot/snapshot_out.h"
@@ -97,6 +99,7 @@
         PART(snapshot_receipt, node, snapshot_sends)                                                                   \
         PART(divergence,       node)                                                                                   \
         PART(copy_check,       node, comparison, divergence, snapshot_receipt, stuck)                                  \
+        PART(store_relay,      node, divergence)                                                                       \
         PART(stuck,            node)                                                                                   \
         PART(horizon,          node)                                                                                   \
         /* After all parts that may start a transfer. */                                                               \
@@ -106,9 +109,11 @@
         PART(storage,          node)                                                                                   \
         PART(shutdown,         node, priority, removals, storage)                                                      \
         /* These have no step. */                                                                                      \
-        PART(admission,        node, disk_space, late_node, left_behind, roster, safety, size_limits, storage)         \
+        PART(admission,        node, damaged, disk_space, late_node, left_behind, roster, safety, size_limits,         \
+                               storage)                                                                                \
         PART(apart,            node, enrollment, left_behind)                                                          \
         PART(condition,        node, log_release, safety, shutdown, storage)                                           \
+        PART(damaged,          node)                                                                                   \
         PART(directory,        node, left_behind, log_release, old_copies, roster, snapshot_receipt, snapshot_sends,   \
                                storage)                                                                                \
         PART(disk_space,       node, storage)                                                                          \

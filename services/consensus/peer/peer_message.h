@@ -32,6 +32,7 @@ enum {
         PEER_LAG_BYTES        = 16,
         PEER_TURN_BYTES       = 16,
         PEER_TURN_WORD_MAX    = 8 * 1024, /* 64 below OPERATOR_LEVEL */
+        PEER_RELAY_BYTES_MAX  = 260 * 1024,
         PEER_ALARMS_BYTES     = 24,
         PEER_ALARMS_MAX       = 8 * 1024,
         PEER_OLD_COPY_BYTES   = 24,
@@ -136,7 +137,7 @@ void peer_join_reply_encode(const peer_join_reply *reply, uint8_t out[static PEE
 /* The payload is checked, too: text must be text. */
 rq_err peer_join_reply_decode(rq_bytes body, rq_bytes payload, peer_join_reply *ret_reply);
 
-/* TURN; payload: the word; none: the sender's gateway is gone. */
+/* TURN; payload: the word; none: the sender's gateway is gone. RELAY has the same body. */
 void peer_turn_encode(raft_id from, raft_id to, uint8_t out[static PEER_TURN_BYTES]);
 rq_err peer_turn_decode(rq_bytes body, raft_id *ret_from, raft_id *ret_to);
 

@@ -113,6 +113,7 @@ void peers_sending_begins(peers *p, remote *r, peer_class class) {
 }
 
 void peers_sending_ends(peers *p, remote *r) {
+        peers_drop_relayed(r);
         peers_review_later(p);
         peers_update_up(p, r);
         p->o.callbacks.on_down(p->o.callbacks.arg, r->id, false);
@@ -161,6 +162,7 @@ static remote *remote_free(peers *p, remote *r) {
                 peers_out_end(&r->out[i]);
         peers_out_end(&r->look);
         peers_in_forget(p, r);
+        peers_drop_relayed(r);
         free(r);
         return NULL;
 }
@@ -232,6 +234,7 @@ static remote *remote_new(peers *p, const char *address, const member *of) {
         if (r == NULL)
                 return NULL;
         r->problem = "";
+        rq_list_init(&r->relayed);
         r->refusal_told = true; /* a member that was never up can't be lost */
         if (of != NULL) {
                 r->id = membership_raft_id(&of->disk_uuid);

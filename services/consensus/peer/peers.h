@@ -97,6 +97,7 @@ typedef struct peers_changes {
         void (*on_old_copy)(void *arg, const peer_hello *from, const peer_old_copy *told);
         raft_index (*configuration)(void *arg); /* for HELLO */
         void (*on_turn)(void *arg, raft_id from, rq_bytes word); /* see peers_send_turn(); may be NULL */
+        void (*on_relay)(void *arg, raft_id from, rq_bytes message); /* see peers_send_relay(); may be NULL */
         void (*on_backups)(void *arg, const peer_backups *said);   /* may be NULL */
         void (*on_safety)(void *arg, const peer_safety *said);     /* may be NULL */
         void (*on_horizon)(void *arg, const peer_horizon *message); /* may be NULL */
@@ -262,6 +263,10 @@ rq_err peers_send_ping(peers *p, raft_id to, uint64_t number);
 
 /* What this node's gateway says to that of a member. word: empty: it is gone. Errors: also RQ_EVERSION. */
 rq_err peers_send_turn(peers *p, raft_id to, rq_bytes word);
+
+/* A message of at most PEER_RELAY_BYTES_MAX for a member's store. It waits in a queue of its own while the bulk
+ * connection is busy, so that it doesn't delay appends. Errors: also RQ_EVERSION. */
+rq_err peers_send_relay(peers *p, raft_id to, rq_bytes message);
 
 /* What is wrong with this node; or asks it of a member. Errors: also RQ_EVERSION. */
 rq_err peers_send_alarms(peers *p, raft_id to, bool asks, rq_bytes list);

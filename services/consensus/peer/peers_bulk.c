@@ -1,6 +1,8 @@
-/* Sends appends and forwards. Read replicas share the memory and the time that this takes, so that any number of them
- * cannot hold up the voters. */
+/* Sends appends, forwards, and messages between stores. Read replicas share the memory and the time that this takes, so
+ * that any number of them cannot hold up the voters. */
 #include "peer/peers_state.h"
+
+#include <stdlib.h>
 
 #include "base/assert.h"
 
@@ -10,7 +12,15 @@ enum {
         REPLICAS_QUEUE_BYTES = 128 * 1024 * 1024, /* more only while all of their queues hold less than this */
         REPLICAS_TURN_BYTES  = 2 * 1024 * 1024,   /* sent to all of them before the loop pauses for other work */
         REPLICAS_PAUSE_US    = 1000,
+        RELAYED_BYTES_MAX    = 10 * 1024 * 1024, /* for one member: two transfers have 4 MiB in flight each */
+        ALL_RELAYED_BYTES_MAX = 2 * RELAYED_BYTES_MAX,
 };
+
+typedef struct relayed {
+        rq_list node;
+        size_t size;
+        uint8_t data[];
+} relayed;
 
 static size_t size_of(const rq_bytes *pieces, size_t count) {
         size_t size = 0;
@@ -72,6 +82,58 @@ rq_err peers_send_forward(peers *p, const driver_forward *forward) {
         return send_records(p, forward->to, PEER_FORWARD, rq_bytes_of(body, sizeof body), &forward->body, 1, NULL);
 }
 
+static relayed *take_relayed(remote *r) {
+        relayed *first = RQ_LIST_ENTRY(r->relayed.next, relayed, node);
+        rq_list_remove(&first->node);
+        r->relayed_bytes -= sizeof *first + first->size;
+        return first;
+}
+
+void peers_drop_relayed(remote *r) {
+        while (r->relayed_bytes > 0)
+                free(take_relayed(r));
+}
+
+/* Stops once the connection is backed up, which guarantees a call of peers_bulk_drained(). */
+static void send_relayed(peers *p, remote *r) {
+        const peer_link *link = peers_link_to(r, PEER_BULK);
+        uint8_t body[PEER_TURN_BYTES];
+        while (r->relayed_bytes > 0 && link != NULL && peer_link_queued_bytes(link) <= PEER_DRAINED_BYTES) {
+                relayed *first = take_relayed(r);
+                const rq_bytes message = rq_bytes_of(first->data, first->size);
+                peer_turn_encode(p->id, r->id, body);
+                (void) send_records(p, r->id, PEER_RELAY, rq_bytes_of(body, sizeof body), &message, 1, NULL);
+                free(first);
+        }
+}
+
+rq_err peers_send_relay(peers *p, raft_id to, rq_bytes message) {
+        remote *r = peers_member(p, to);
+        const size_t size = sizeof(relayed) + message.size;
+        size_t all_bytes = 0;
+        rq_assert(message.size <= PEER_RELAY_BYTES_MAX);
+        if (r == NULL || peers_link_to(r, PEER_BULK) == NULL)
+                return RQ_EPIPE;
+        if (r->protocol_minor < PEER_MINOR_REPAIR)
+                return RQ_EVERSION;
+        for (size_t i = 0; i < p->member_count; i++)
+                all_bytes += p->members[i]->relayed_bytes;
+        if (r->relayed_bytes + size > RELAYED_BYTES_MAX || all_bytes + size > ALL_RELAYED_BYTES_MAX) {
+                p->stats.dropped_count++;
+                return RQ_EFULL;
+        }
+        relayed *last = malloc(size);
+        if (last == NULL)
+                return RQ_ENOMEM;
+        last->size = message.size;
+        if (message.size > 0)
+                memcpy(last->data, message.data, message.size);
+        rq_list_append(&r->relayed, &last->node);
+        r->relayed_bytes += size;
+        send_relayed(p, r);
+        return RQ_OK;
+}
+
 static size_t replica_window(peers *p, const remote *r) {
         const bool is_turn_over = p->replicas_turn_bytes >= REPLICAS_TURN_BYTES;
         if (is_turn_over && !p->replicas_pause) {
@@ -97,6 +159,7 @@ size_t peers_bulk_room(peers *p, raft_id to) {
 }
 
 void peers_bulk_drained(peers *p, remote *r) {
+        send_relayed(p, r);
         if (!r->wants_room)
                 return;
         r->wants_room = false;

@@ -87,6 +87,7 @@ void peers_stop_calling(peers *p, remote *r) {
         const bool was_up = r->out[PEER_CONTROL].up || r->out[PEER_BULK].up, had_snapshot = r->out[PEER_SNAPSHOT].up;
         for (size_t i = 0; i < PEER_CLASSES; i++)
                 peers_out_end(&r->out[i]);
+        peers_drop_relayed(r);
         r->refused_us = 0;
         r->problem = "";
         peers_update_up(p, r);

@@ -82,14 +82,15 @@ static rq_err take_pong(peers_source *in, rq_bytes body, rq_bytes payload) {
         return RQ_OK;
 }
 
-static rq_err take_turn(peers_source *in, rq_bytes body, rq_bytes word) {
-        const peers_changes *changes = &in->p->o.changes;
+/* TURN or RELAY, whose payload only another service reads. */
+static rq_err take_opaque(peers_source *in, rq_bytes body, rq_bytes payload,
+                          void (*callback)(void *arg, raft_id from, rq_bytes payload)) {
         raft_id from, to;
         rq_err r = peer_turn_decode(body, &from, &to);
         if (r < 0 || from != in->remote->id || to != in->p->id)
                 return RQ_EPROTO;
-        if (changes->on_turn != NULL)
-                changes->on_turn(changes->arg, from, word);
+        if (callback != NULL)
+                callback(in->p->o.changes.arg, from, payload);
         return RQ_OK;
 }
 
@@ -254,6 +255,7 @@ static bool is_report(uint16_t type) {
         case PEER_OBSTACLE:
         case PEER_PREFERENCE:
         case PEER_REFUTED:
+        case PEER_RELAY:
         case PEER_RELEASED:
         case PEER_SAFETY:
         case PEER_TURN: return true;
@@ -326,7 +328,9 @@ rq_err peers_take_frame(peers_source *in, const peer_header *header, rq_bytes bo
                 return RQ_EPROTO;
         }
         if (header->type == PEER_TURN)
-                return take_turn(in, body, payload);
+                return take_opaque(in, body, payload, in->p->o.changes.on_turn);
+        if (header->type == PEER_RELAY)
+                return take_opaque(in, body, payload, in->p->o.changes.on_relay);
         if (header->type == PEER_BACKUPS)
                 return take_backups(in, body);
         if (header->type == PEER_SAFETY)

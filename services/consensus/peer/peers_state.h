@@ -77,6 +77,8 @@ struct remote {
         outbound out[PEER_CLASSES];
         inbound *in[PEER_CLASSES];
         bool wants_room;            /* on_room() is due when its bulk connection has drained */
+        rq_list relayed;            /* messages of peers_send_relay() that wait for its bulk connection */
+        size_t relayed_bytes;
         size_t refused_bytes;       /* of an append for which the replicas' queues had no room; 0: none */
         bool wants_snapshot;        /* see peers_snapshot_connect() */
         bool snapshot_rides;        /* on its two-way bulk connection, as on_link() was told */
@@ -199,6 +201,7 @@ rq_err peers_send_on(peers *p, peer_link *link, const peer_header *header, rq_by
                      size_t piece_count);
 void peers_bulk_drained(peers *p, remote *r);
 void peers_bulk_resume(void *arg);
+void peers_drop_relayed(remote *r);
 
 /* peers_frames.c */
 typedef struct peers_source {

@@ -134,6 +134,15 @@ static rq_err on_misfit(void *arg, ipc_link *link, const ipc_frame *frame) {
         return RQ_OK;
 }
 
+static rq_err on_relay_peers(void *arg, ipc_link *link, const ipc_frame *frame) {
+        (void) arg;
+        (void) link;
+        Rq__RelayPeers *m = rq__relay_peers__unpack(NULL, frame->body.size, frame->body.data);
+        rq_assert(m != NULL && m->n_peers <= m->members);
+        rq__relay_peers__free_unpacked(m, NULL);
+        return RQ_OK;
+}
+
 static const ipc_rule gateway_rules[] = {
         { IPC_REQUEST_FAILED, IPC_CONSENSUS, 4096, 0, on_request_failed },
         { IPC_NODE_STATE, IPC_CONSENSUS, 4096, 0, on_node_state },
@@ -144,6 +153,7 @@ static const ipc_rule store_rules[] = {
         { IPC_COMMITTED, IPC_CONSENSUS, 4096, IPC_PAYLOAD_BYTES_MAX, on_committed },
         { IPC_READ_AT, IPC_CONSENSUS, 4096, IPC_PAYLOAD_BYTES_MAX, on_read_at },
         { IPC_MISFIT, IPC_CONSENSUS, 256, 0, on_misfit },
+        { IPC_RELAY_PEERS, IPC_CONSENSUS, 4096, 0, on_relay_peers },
 };
 
 static void on_gateway_link(void *arg, ipc_link *link) {

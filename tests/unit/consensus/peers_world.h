@@ -54,6 +54,7 @@ typedef struct node {
         raft_id pong_from, turn_from;
         char turn_word[64];
         int turn_words;
+        uint32_t relayed, relayed_at_message;
         peer_backups backups;
         unsigned alarm_asks;
         char alarms[64];
@@ -79,6 +80,7 @@ static inline rq_err on_message(void *arg, raft_id from, const raft_message *mes
                 n->messages_at_heartbeat = n->messages;
         }
         n->last = *message;
+        n->relayed_at_message = n->relayed;
         assert_true(from == message->from && message->to == n->id);
         assert_int_equal(rq_buf_append_bytes(&n->records, records), RQ_OK);
         return n->answer;
@@ -171,6 +173,14 @@ static inline void on_turn(void *arg, raft_id from, rq_bytes word) {
         n->turn_from = from;
         (void) snprintf(n->turn_word, sizeof n->turn_word, "%.*s", (int) word.size, (const char *) word.data);
         n->turn_words++;
+}
+
+/* Each message begins with its number. */
+static inline void on_relay(void *arg, raft_id from, rq_bytes message) {
+        node *n = arg;
+        assert_true(from != n->id && message.size >= 4);
+        assert_int_equal(rq_get_u32(message.data), n->relayed);
+        n->relayed++;
 }
 
 static inline peer_lags lags_of(void *arg) {
@@ -278,7 +288,7 @@ static inline void open_node(world *w, int i, const char *listen, const rq_uuid 
                 .on_start = on_start, .on_twin = on_twin, .on_old_copy = on_old_copy, .configuration = configuration,
                 .on_turn = on_turn, .on_backups = on_backups, .on_alarms = on_alarms, .on_pong = on_pong,
                 .lags = lags_of, .term_max = term_max, .succession = succession_for, .on_succeeded = on_succeeded,
-                .arg = n,
+                .on_relay = on_relay, .arg = n,
         };
         (void) snprintf(options.self.node_id, sizeof options.self.node_id, "n%d", i);
         (void) snprintf(options.self.api_addr, sizeof options.self.api_addr, "localhost:%d", 4001 + i);

@@ -96,6 +96,27 @@ static void test_bulk_is_bounded_and_beside_control(void **state) {
         RUN_UNTIL(w, w->n[1].records.size == 12 * sizeof megabyte);
 }
 
+static void test_relayed_messages_are_bounded_and_yield_to_appends(void **state) {
+        static uint8_t chunk[PEER_RELAY_BYTES_MAX];
+        world *w = *state;
+        const rq_bytes message = rq_bytes_of(chunk, sizeof chunk);
+        const raft_message a = append(w, 0, 1, 1);
+        uint32_t sent = 0;
+        rq_err r;
+        assert_int_equal(peers_send_relay(w->n[0].peers, w->n[1].id, message), RQ_EPIPE);
+        connect_all(w);
+        while ((r = peers_send_relay(w->n[0].peers, w->n[1].id, message)) == RQ_OK)
+                rq_put_u32(chunk, ++sent);
+        assert_int_equal(r, RQ_EFULL);
+        assert_in_range(sent, 32, 48); /* two transfers of 4 MiB fit */
+        assert_true(peers_bulk_room(w->n[0].peers, w->n[1].id) > PEERS_BULK_WINDOW_BYTES - 1024 * 1024);
+        assert_int_equal(peers_send_append(w->n[0].peers, &a, &message, 1), RQ_OK);
+        RUN_UNTIL(w, w->n[1].relayed == sent && w->n[1].messages == 1);
+        assert_int_equal(w->n[1].relayed_at_message, 2);
+        while (peers_send_relay(w->n[0].peers, w->n[2].id, message) == RQ_OK)
+                continue; /* these are freed with the member */
+}
+
 static void test_forwards_and_refusals(void **state) {
         world *w = *state;
         connect_all(w);
@@ -340,6 +361,7 @@ int main(void) {
                 TEST(test_what_a_turn_sends_arrives_in_few),
                 TEST(test_appends_carry_their_records),
                 TEST(test_bulk_is_bounded_and_beside_control),
+                TEST(test_relayed_messages_are_bounded_and_yield_to_appends),
                 TEST(test_forwards_and_refusals),
                 TEST(test_a_dead_member_is_noticed_at_once_and_found_again),
                 TEST(test_members_may_change),
