@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/utf8.h"
+#include "compare/index_sums.h"
 #include "database/integrity.h"
 #include "disk/damage.h"
 #include "feature_levels.h"
@@ -12,7 +13,6 @@
 #include "sqlite/math_functions.h"
 #include "sqlite/text_functions.h"
 #include "sqlite/vector_functions.h"
-#include "transfer/index_sums.h"
 
 enum { STEPS_TO_LOOK = 1000, NAME_BYTES_MAX = 120 };
 

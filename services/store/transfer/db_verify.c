@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "compare/index_sums.h"
 #include "core/database_header.h"
 #include "database/integrity.h"
 #include "database/regexp.h"
@@ -19,7 +20,6 @@
 #include "sqlite/extensions.h"
 #include "sqlite/level_rise.h"
 #include "transfer/db_copy.h"
-#include "transfer/index_sums.h"
 
 enum { STEPS_TO_LOOK = 1000 }; /* steps between two looks at the flag */
 

@@ -1,9 +1,9 @@
 /* The quick proof that indexes fit their tables: each kind of sound index has it, no other one does. */
 #include "store_test.h"
 
+#include "compare/index_sums.h"
 #include "scratch.h"
 #include "seed.h"
-#include "transfer/index_sums.h"
 
 typedef struct bed {
         char path[64];

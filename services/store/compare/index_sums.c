@@ -1,4 +1,4 @@
-#include "transfer/index_sums.h"
+#include "compare/index_sums.h"
 
 #include <pthread.h>
 #include <stdint.h>
