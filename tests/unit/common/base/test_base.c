@@ -61,6 +61,31 @@ static void test_crc32c_known_values(void **state) {
         assert_true(rq_crc32c(rq_crc32c(0, rising, 13), rising + 13, 19) == 0x46dd794eu);
 }
 
+static uint32_t crc32c_by_bits(uint32_t seed, const uint8_t *data, size_t size) {
+        uint32_t crc = ~seed;
+        for (size_t bit = 0; bit < size * 8; bit++)
+                crc = crc >> 1 ^ ((crc ^ (uint32_t) data[bit / 8] >> bit % 8) & 1 ? 0x82f63b78u : 0);
+        return ~crc;
+}
+
+/* Sizes around one, two and three rounds of the lanes, at every alignment. */
+static void test_crc32c_follows_its_definition(void **state) {
+        (void) state;
+        enum { ROUND = 4080, AROUND = 20 };
+        static uint8_t data[3 * ROUND + AROUND + 8];
+        rq_rng rng = rq_rng_seeded(11);
+        for (size_t i = 0; i < sizeof data; i++)
+                data[i] = (uint8_t) rq_rng_next(&rng);
+        for (size_t middle = 0; middle <= 3 * ROUND; middle += ROUND / 3)
+                for (size_t size = middle > 0 ? middle - AROUND : 0; size <= middle + AROUND; size++) {
+                        const uint32_t seed = (uint32_t) rq_rng_next(&rng);
+                        const uint8_t *from = data + rq_rng_below(&rng, 8);
+                        const uint32_t expected = crc32c_by_bits(seed, from, size);
+                        assert_int_equal(rq_crc32c(seed, from, size), expected);
+                        assert_int_equal(rq_crc32c_portable(seed, from, size), expected);
+                }
+}
+
 /* Against a plain array: every key present or absent as it should be, through
  * collisions, growth and deletion by back-shift. */
 static void test_table_follows_a_model(void **state) {
@@ -136,6 +161,7 @@ int main(void) {
                 cmocka_unit_test(test_buffer_refuses_sizes_beyond_memory),
                 cmocka_unit_test(test_numbers_are_little_endian),
                 cmocka_unit_test(test_crc32c_known_values),
+                cmocka_unit_test(test_crc32c_follows_its_definition),
                 cmocka_unit_test(test_table_follows_a_model),
                 cmocka_unit_test(test_generator_repeats_and_stays_below),
                 cmocka_unit_test(test_uuids_differ_and_print),
