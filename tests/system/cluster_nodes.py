@@ -264,6 +264,16 @@ def dump(node, tables, level="none"):
     return {t: query(node, 'SELECT rowid, * FROM "%s" ORDER BY rowid' % t, level) for t in tables}
 
 
+@contextlib.contextmanager
+def logical_damage(directory):
+    """Opens the database file in a stopped node's directory for a change that no page checksum reveals, as a bug or
+    faulty memory would make. Without the file `sums`, the node accepts the pages as they are."""
+    with open(os.path.join(directory, "db.sqlite"), "r+b") as file:
+        yield file
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(os.path.join(directory, "sums"))
+
+
 def directory_bytes(path):
     total = 0
     for parent, _, names in os.walk(path):

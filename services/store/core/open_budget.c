@@ -1,7 +1,7 @@
 #include "core/open_budget.h"
 
 enum {
-        FILES_PER_DATABASE = 15,  /* seven of its own, and one for each spare connection */
+        FILES_PER_DATABASE = 16,  /* eight of its own, and one for each spare connection */
         FILES_RESERVED     = 128, /* links, the default database, checkpoints and temporary files */
         DATABASES_MIN      = 4,
 };

@@ -20,7 +20,8 @@
 static const char *const names[] = {
         DATABASE_WAL_NAME,  DATABASE_FILE_NAME "-wal", DATABASE_FILE_NAME "-journal",
         DATABASE_FILE_NAME, DATABASES_DIRECTORY,       CATALOG_FILE_NAME,
-        INTENT_FILE_NAME,   STATE_FILE_NAME,           ASIDE_MARK_NAME,
+        SUMS_FILE_NAME,     INTENT_FILE_NAME,          STATE_FILE_NAME,
+        ASIDE_MARK_NAME,
 };
 
 rq_err aside_mark(int folder_fd, rq_bytes reason) {

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,8 +13,8 @@
 #include "base/cleanup.h"
 
 struct image_set {
-        const files_io *io;
-        int folder_fd, database_fd;
+        live_files files;
+        int folder_fd;
         pthread_mutex_t mutex;
         state_file state;   /* what the file is now, unless a checkpoint is changing it */
         bool moving;
@@ -29,6 +30,7 @@ struct image {
         /* Under the set's mutex: */
         uint64_t released;      /* nothing below it is needed */
         uint8_t *saved;         /* a bit for each page that is in the side file, at its own offset there */
+        page_crc *sums;         /* of those pages. Memory is touched only where there are any */
         int side_fd;
         uint64_t side_bytes, side_bytes_max;
         const char *problem;
@@ -36,11 +38,11 @@ struct image {
 
 /* --- the set ---------------------------------------------------------------- */
 
-rq_err image_set_new(const files_io *io, int folder_fd, int database_fd, const state_file *state, image_set **ret_set) {
+rq_err image_set_new(const live_files *files, int folder_fd, const state_file *state, image_set **ret_set) {
         image_set *set = calloc(1, sizeof *set);
         if (set == NULL)
                 return RQ_ENOMEM;
-        *set = (image_set) { .io = io, .folder_fd = folder_fd, .database_fd = database_fd, .state = *state };
+        *set = (image_set) { .files = *files, .folder_fd = folder_fd, .state = *state };
         rq_assert(pthread_mutex_init(&set->mutex, NULL) == 0);
         *ret_set = set;
         return RQ_OK;
@@ -71,6 +73,7 @@ static rq_err digest_of(const state_file *state, uint64_t *ret_digest) {
         state_file shared = *state;
         shared.disk_id = (rq_uuid) {0};
         shared.generation = 0;
+        shared.sums.id = 0;
         rq_err r = state_file_encode(&shared, &bytes);
         if (r < 0)
                 return r;
@@ -84,7 +87,8 @@ static void mark_saved(image *i, uint64_t page) { i->saved[page / 8] |= (uint8_t
 
 static rq_err make_map(image *i) {
         i->saved = calloc((size_t) (page_count(i) / 8 + 1), 1);
-        return i->saved == NULL ? RQ_ENOMEM : RQ_OK;
+        i->sums = calloc((size_t) page_count(i) + 1, sizeof *i->sums);
+        return i->saved == NULL || i->sums == NULL ? RQ_ENOMEM : RQ_OK;
 }
 
 static rq_err describe(const image_set *set, image *i) {
@@ -107,6 +111,7 @@ static void image_freep(image **i) {
                 return;
         rq_closep(&(*i)->side_fd);
         free((*i)->saved);
+        free((*i)->sums);
         free(*i);
 }
 
@@ -134,7 +139,7 @@ static rq_err new_image(image_set *set, uint64_t side_bytes_max, image **ret_ima
                 return RQ_ENOMEM;
         i->set = set;
         i->side_bytes_max = side_bytes_max;
-        i->side_fd = files_io_open_unnamed(set->io, set->folder_fd);
+        i->side_fd = files_io_open_unnamed(set->files.io, set->folder_fd);
         if (i->side_fd < 0)
                 return files_io_error(errno);
         *ret_image = RQ_TAKE(i, NULL);
@@ -164,7 +169,7 @@ rq_err image_open_seen(image_set *set, uint64_t index, uint64_t bytes, uint32_t 
         i->facts = (image_facts) { .id.index = index, .bytes = bytes, .page_size = page_size };
         r = make_map(i);
         /* Pages that are in no file read as zeros: they were freed before they were ever written. */
-        if (r >= 0 && set->io->truncate(set->io->context, i->side_fd, (off_t) bytes) < 0)
+        if (r >= 0 && set->files.io->truncate(set->files.io->context, i->side_fd, (off_t) bytes) < 0)
                 r = files_io_error(errno);
         if (r < 0)
                 return r;
@@ -189,10 +194,12 @@ rq_err image_put(image *i, uint32_t page, const void *data) {
         (void) pthread_mutex_lock(&i->set->mutex);
         /* If a checkpoint has saved something there meanwhile, that is older. */
         rq_err r = i->problem != NULL ? RQ_EIO
-                                      : files_io_write_at(i->set->io, i->side_fd, data, page_size,
+                                      : files_io_write_at(i->set->files.io, i->side_fd, data, page_size,
                                                           (uint64_t) (page - 1) * page_size);
-        if (r >= 0)
+        if (r >= 0) {
                 mark_saved(i, page - 1);
+                i->sums[page - 1] = page_crc_of(page, data, page_size);
+        }
         (void) pthread_mutex_unlock(&i->set->mutex);
         return r;
 }
@@ -203,7 +210,7 @@ rq_err image_settle(image *i) {
         (void) pthread_mutex_lock(&i->set->mutex);
         if (i->problem != NULL)
                 r = RQ_EIO;
-        else if (fstat(i->set->database_fd, &st) < 0)
+        else if (fstat(i->set->files.database_fd, &st) < 0)
                 r = files_io_error(errno);
         for (uint64_t page = r >= 0 ? (uint64_t) st.st_size / i->facts.page_size : UINT64_MAX; page < page_count(i);
              page++)
@@ -247,45 +254,56 @@ void image_release(image *i, uint64_t offset) {
 
 static bool is_saved(const image *i, uint64_t page) { return (i->saved[page / 8] & 1u << page % 8) != 0; }
 
-/* Puts saved pages over what was read from the file, which may have changed since: a page is saved
- * before it is overwritten. there: how many bytes the file had. */
-static rq_err overlay(image *i, uint64_t offset, uint8_t *data, size_t size, size_t there) {
-        const uint32_t page_size = i->facts.page_size;
-        for (uint64_t page = offset / page_size; page * page_size < offset + size; page++) {
-                uint64_t from = page * page_size, to = from + page_size;
-                from = from < offset ? offset : from;
-                to = to > offset + size ? offset + size : to;
-                size_t got;
-                if (!is_saved(i, page)) {
-                        if (to - offset > there)
-                                return RQ_EIO; /* another program has cut the file */
-                        continue;
-                }
-                rq_err r = files_io_read_at(i->set->io, i->side_fd, data + (from - offset), (size_t) (to - from), from,
-                                            &got);
-                if (r < 0 || got < to - from)
-                        return r < 0 ? r : RQ_EIO;
+/* Makes `data` the verified page (from 0). With is_read, it has what the file had before the mutex was taken. A page
+ * is saved before it is overwritten, so one that isn't saved is unchanged. Under the mutex. */
+static rq_err settle_page(image *i, uint64_t page, bool is_read, uint8_t *data) {
+        const live_files *files = &i->set->files;
+        page_place at = live_files_place(files, (uint32_t) page + 1, 0);
+        if (is_saved(i, page)) {
+                at = (page_place) { .home = PAGE_IN_COPY, .page = at.page, .fd = i->side_fd, .offset = at.offset,
+                                    .sum = i->sums[page] };
+                return live_files_read(files, &at, data);
         }
-        return RQ_OK;
+        if (is_read)
+                return live_files_verify(files, &at, data);
+        /* An unfinished checkpoint may have cut the file before this process started. */
+        return i->seen || at.page <= page_sums_pages(files->sums) ? live_files_read(files, &at, data) : RQ_EIO;
+}
+
+/* there: how many of the bytes were read from the file. */
+static rq_err settle_range(image *i, uint64_t offset, uint8_t *data, size_t size, size_t there) {
+        const uint32_t page_size = i->facts.page_size;
+        RQ_CLEANUP(rq_freep) uint8_t *whole = malloc(page_size);
+        rq_err r = whole == NULL ? RQ_ENOMEM : RQ_OK;
+        for (size_t done = 0, part; r >= 0 && done < size; done += part) {
+                const uint64_t page = (offset + done) / page_size;
+                const size_t skipped = (offset + done) % page_size;
+                part = page_size - skipped < size - done ? page_size - skipped : size - done;
+                r = part < page_size ? settle_page(i, page, false, whole)
+                                     : settle_page(i, page, done + part <= there, data + done);
+                if (r >= 0 && part < page_size)
+                        memcpy(data + done, whole + skipped, part);
+        }
+        return r;
 }
 
 rq_err image_read(image *i, uint64_t offset, void *data, size_t size, size_t *ret_size) {
         image_set *set = i->set;
         size_t there = 0;
+        rq_err r;
         if (offset > i->facts.bytes)
                 return RQ_EINVAL;
         if (size > i->facts.bytes - offset)
                 size = (size_t) (i->facts.bytes - offset);
-        rq_err r = files_io_read_at(set->io, set->database_fd, data, size, offset, &there);
-        if (r < 0)
-                return r;
+        /* After an error the pages are read one by one. */
+        (void) files_io_read_at(set->files.io, set->files.database_fd, data, size, offset, &there);
         (void) pthread_mutex_lock(&set->mutex);
         if (i->problem != NULL)
                 r = RQ_ECANCELED;
         else if (offset < i->released)
                 r = RQ_EINVAL;
         else
-                r = overlay(i, offset, data, size, there);
+                r = settle_range(i, offset, data, size, there);
         (void) pthread_mutex_unlock(&set->mutex);
         if (r == RQ_OK)
                 *ret_size = size;
@@ -314,13 +332,13 @@ void image_set_end(image_set *set, const state_file *state) {
 static void give_up(image *i, const char *problem) {
         i->problem = problem;
         /* Others need its space now. */
-        (void) i->set->io->truncate(i->set->io->context, i->side_fd, 0);
+        (void) i->set->files.io->truncate(i->set->files.io->context, i->side_fd, 0);
 }
 
-/* Saves a page (from 0) to the side file. bytes: how much of the page there is; in our own files it
- * is always whole. */
-static void save_page(image *i, uint64_t page, const uint8_t *data, size_t bytes) {
-        const files_io *io = i->set->io;
+/* Saves a page (from 0) to the side file. */
+static void save_page(image *i, uint64_t page, const uint8_t *data, page_crc sum) {
+        const files_io *io = i->set->files.io;
+        const size_t bytes = i->facts.page_size;
         if (i->side_bytes + bytes > i->side_bytes_max) {
                 give_up(i, "the database changes faster than the copy is taken: its side file is full");
                 return;
@@ -331,6 +349,7 @@ static void save_page(image *i, uint64_t page, const uint8_t *data, size_t bytes
                 return;
         }
         mark_saved(i, page);
+        i->sums[page] = sum;
         i->side_bytes += bytes;
 }
 
@@ -340,50 +359,48 @@ static bool is_needed(const image *i, uint64_t page) {
 }
 
 /* Saves a page for all images that need it. Under the mutex. */
-static void save_for_all(image_set *set, uint64_t page, uint32_t page_size) {
+static void save_for_all(image_set *set, uint64_t page) {
+        const live_files *files = &set->files;
+        const page_place at = live_files_place(files, (uint32_t) page + 1, 0);
         uint8_t *data = NULL;
-        size_t got = 0;
+        page_crc sum = 0;
         bool failed = false;
         for (image *i = set->first; i != NULL; i = i->next) {
                 if (!is_needed(i, page))
                         continue;
                 if (data == NULL) {
-                        data = calloc(page_size, 1);
-                        failed = data == NULL || files_io_read_at(set->io, set->database_fd, data, page_size,
-                                                                  page * page_size, &got) < 0;
+                        data = malloc(files->page_size);
+                        failed = data == NULL || live_files_read_to_keep(files, &at, data, &sum) < 0;
                 }
                 /* Behind the end of the file there may be pages that a transaction sees.
                  * image_put() has their content, not these zeros. */
-                if (failed || (got < page_size && !i->seen) || i->facts.page_size != page_size)
+                if (failed || (!i->seen && at.page > page_sums_pages(files->sums)) ||
+                    i->facts.page_size != files->page_size)
                         give_up(i, "a page that it still needs could not be kept");
                 else
-                        save_page(i, page, data, page_size);
+                        save_page(i, page, data, sum);
         }
         free(data);
 }
 
-void image_set_save(image_set *set, uint32_t page, uint32_t page_size) {
+void image_set_save(image_set *set, uint32_t page) {
         if (set == NULL)
                 return;
         (void) pthread_mutex_lock(&set->mutex);
         if (set->first != NULL)
-                save_for_all(set, page - 1, page_size);
+                save_for_all(set, page - 1);
         (void) pthread_mutex_unlock(&set->mutex);
 }
 
-void image_set_cut(image_set *set, uint64_t bytes) {
+void image_set_cut(image_set *set, uint32_t pages) {
         if (set == NULL)
                 return;
         (void) pthread_mutex_lock(&set->mutex);
         uint64_t end = 0;
-        uint32_t page_size = 0;
-        for (image *i = set->first; i != NULL; i = i->next) {
-                if (i->facts.bytes > end)
-                        end = i->facts.bytes;
-                page_size = i->facts.page_size;
-        }
-        for (uint64_t page = page_size > 0 ? bytes / page_size : 0; page_size > 0 && page * page_size < end; page++)
-                save_for_all(set, page, page_size);
+        for (const image *i = set->first; i != NULL; i = i->next)
+                end = page_count(i) > end ? page_count(i) : end;
+        for (uint64_t page = pages; page < end; page++)
+                save_for_all(set, page);
         (void) pthread_mutex_unlock(&set->mutex);
 }
 

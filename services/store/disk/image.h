@@ -23,7 +23,7 @@
 #include "base/err.h"
 #include "base/rng.h"
 #include "core/store_state.h"
-#include "disk/files_io.h"
+#include "disk/live_files.h"
 #include "disk/state_file.h"
 
 /* All images of one database file. Its files own the set. */
@@ -75,7 +75,8 @@ rq_err image_encode_state(const image_facts *facts, rq_buf *ret_bytes);
 
 /* Reads bytes from offset on. *ret_size is less than size at the end only. Errors: RQ_ECANCELED
  * (the image was given up and is worth nothing any more, because the side file's budget or the disk
- * is full; image_problem() says why), RQ_EINVAL (offset is below what was released), RQ_EIO. */
+ * is full; image_problem() says why), RQ_EINVAL (offset is below what was released), RQ_ECORRUPT (a page is
+ * damaged, and that is reported), RQ_EIO, RQ_ENOMEM. */
 rq_err image_read(image *i, uint64_t offset, void *data, size_t size, size_t *ret_size);
 
 /* Tells that nothing below offset will be read again, so that it need not be saved. Without this
@@ -88,17 +89,17 @@ const char *image_problem(image *i);
 /* --- for files and the checkpoint ------------------------------------------------ */
 
 /* Descriptors are borrowed. Side files are made in folder_fd. */
-rq_err image_set_new(const files_io *io, int folder_fd, int database_fd, const state_file *state, image_set **ret_set);
+rq_err image_set_new(const live_files *files, int folder_fd, const state_file *state, image_set **ret_set);
 image_set *image_set_free(image_set *set); /* no image may be open */
 uint32_t image_set_count(image_set *set);
 
 /* The checkpoint's thread tells what it does to the file. begin: the file is about to change; no
  * image can be opened until end() says what the file is then. save: this page (from 1) is about to
- * be overwritten. cut: the file is about to be cut to so many bytes. With a NULL set nothing
+ * be overwritten. cut: the file is about to be cut to so many pages. With a NULL set nothing
  * happens. If something can't be saved, the image is given up, never the checkpoint. */
 void image_set_begin(image_set *set);
-void image_set_save(image_set *set, uint32_t page, uint32_t page_size);
-void image_set_cut(image_set *set, uint64_t bytes);
+void image_set_save(image_set *set, uint32_t page);
+void image_set_cut(image_set *set, uint32_t pages);
 void image_set_end(image_set *set, const state_file *state);
 
 #endif

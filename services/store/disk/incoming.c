@@ -16,7 +16,9 @@ static const char *const obsolete[] = {
         CATALOG_FILE_NAME, DATABASE_WAL_NAME, DATABASE_FILE_NAME "-wal", DATABASE_FILE_NAME "-journal",
         "history",         "changes",         DATABASES_DIRECTORY,
 };
-static const char *const moved[] = { CATALOG_FILE_NAME, DATABASE_FILE_NAME, INTENT_FILE_NAME, STATE_FILE_NAME };
+static const char *const moved[] = {
+        CATALOG_FILE_NAME, DATABASE_FILE_NAME, SUMS_FILE_NAME, INTENT_FILE_NAME, STATE_FILE_NAME,
+};
 
 void incoming_discard(int folder_fd) {
         const rq_err r = directory_remove(folder_fd, INCOMING_DIRECTORY);

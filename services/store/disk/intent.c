@@ -52,6 +52,7 @@ static void encode(const intent *in, uint8_t *p, uint32_t kind, uint32_t size) {
                 rq_put_u64(p + 128, in->facts.bytes);
                 rq_put_u32(p + 136, in->facts.change_counter);
                 rq_put_u32(p + 140, in->facts.page1_crc);
+                rq_put_u64(p + 144, in->sums_id);
         } else if (kind == KIND_PAGES) {
                 rq_put_u32(p + 128, in->pages.count);
                 rq_put_u32(p + 132, in->pages.database_pages);
@@ -106,16 +107,18 @@ rq_err intent_decode_slot(rq_bytes bytes, intent *ret_intent) {
         in.extent.frames = rq_get_u32(p + 84);
         in.extent.page_size = rq_get_u32(p + 88);
         memcpy(in.extent.salts, p + 112, WAL_SALTS_BYTES);
-        if (in.kind == INTENT_SWAP)
+        if (in.kind == INTENT_SWAP) {
                 in.facts = (database_facts) {
                         .bytes = rq_get_u64(p + 128), .page_size = in.extent.page_size,
                         .change_counter = rq_get_u32(p + 136), .page1_crc = rq_get_u32(p + 140),
                 };
-        else if (in.kind == INTENT_PAGES)
+                in.sums_id = rq_get_u64(p + 144);
+        } else if (in.kind == INTENT_PAGES) {
                 in.pages = (intent_pages) {
                         .count = rq_get_u32(p + 128), .database_pages = rq_get_u32(p + 132),
                         .crc = rq_get_u32(p + 136),
                 };
+        }
         *ret_intent = in;
         return RQ_OK;
 }

@@ -44,6 +44,7 @@ typedef struct intent {
         store_state position; /* where the database stands once the extent is in the file */
         wal_extent extent;    /* for CHECKPOINT and PAGES; a SWAP has only the page size */
         database_facts facts; /* for SWAP: of the file that is to be there */
+        uint64_t sums_id;     /* for SWAP: of that file's sums; 0: it has none */
         intent_pages pages;   /* for PAGES */
 } intent;
 

@@ -28,8 +28,9 @@ static bool fits(uint32_t count, uint32_t page_size) {
 
 bool intent_pages_fit(const wal_newest *newest, uint32_t page_size) { return fits(newest->count, page_size); }
 
-rq_err intent_pages_write(const files_io *io, int intent_fd, int wal_fd, const wal_newest *newest,
-                          const write_pace *pace, intent *in) {
+rq_err intent_pages_write(const live_files *files, int intent_fd, const wal_newest *newest, const write_pace *pace,
+                          intent *in) {
+        const files_io *io = files->io;
         const uint32_t page_size = in->extent.page_size;
         const size_t numbers_bytes = (size_t) newest->count * NUMBER_BYTES;
         RQ_CLEANUP(rq_freep) uint8_t *numbers = malloc(numbers_bytes), *page = malloc(page_size);
@@ -43,7 +44,7 @@ rq_err intent_pages_write(const files_io *io, int intent_fd, int wal_fd, const w
         };
         rq_err r = files_io_write_at(io, intent_fd, numbers, numbers_bytes, numbers_at(in));
         for (uint32_t i = 0; i < newest->count && r >= 0; i++) {
-                r = wal_newest_read(newest, i, io, wal_fd, &in->extent, page);
+                r = wal_newest_read(newest, i, files, page);
                 if (r < 0)
                         return r;
                 in->pages.crc = rq_crc32c(in->pages.crc, page, page_size);
@@ -110,18 +111,18 @@ rq_err intent_pages_check(const files_io *io, int intent_fd, const intent *in, u
         return r;
 }
 
-typedef struct target { const files_io *io; int fd; uint32_t page_size; } target;
-
 static rq_err put_into_database(void *arg, uint32_t number, uint8_t *page) {
-        const target *to = arg;
-        return files_io_write_at(to->io, to->fd, page, to->page_size, (uint64_t) (number - 1) * to->page_size);
+        const live_files *files = arg;
+        return live_files_write(files, number, page, page_crc_of(number, page, files->page_size));
 }
 
-rq_err intent_pages_copy(const files_io *io, int intent_fd, const intent *in, int database_fd) {
-        target to = { .io = io, .fd = database_fd, .page_size = in->extent.page_size };
+rq_err intent_pages_copy(const live_files *files, int intent_fd, const intent *in) {
+        live_files to = *files;
         uint32_t crc;
-        rq_err r = each_page(io, intent_fd, in, put_into_database, &to, &crc);
-        return r < 0 ? r : wal_copy_fit(io, database_fd, (uint64_t) in->pages.database_pages * to.page_size);
+        rq_err r = each_page(files->io, intent_fd, in, put_into_database, &to, &crc);
+        if (r >= 0 && crc != in->pages.crc) /* the disk has returned other bytes than to intent_pages_check() */
+                r = RQ_EIO;
+        return r < 0 ? r : live_files_resize(files, in->pages.database_pages);
 }
 
 /* A WAL (https://sqlite.org/walformat.html), whose last frame is a commit. */

@@ -19,9 +19,9 @@ bool intent_pages_fit(const wal_newest *newest, uint32_t page_size);
 
 /* Writes the pages into the area of the intent's generation, syncs them, and makes the intent one with pages. The
  * intent itself isn't written. Errors: RQ_ENOSPC (nothing is synced), RQ_EIO (also any failure of the sync),
- * RQ_ENOMEM, RQ_ECORRUPT (these frames aren't in the WAL). */
-rq_err intent_pages_write(const files_io *io, int intent_fd, int wal_fd, const wal_newest *newest,
-                          const write_pace *pace, intent *in);
+ * RQ_ENOMEM, RQ_ECORRUPT (a frame is damaged). */
+rq_err intent_pages_write(const live_files *files, int intent_fd, const wal_newest *newest, const write_pace *pace,
+                          intent *in);
 
 /* Page 1 of the database file, as a checkpoint that was cut off may have left it. */
 typedef struct intent_page1 { bool seen, matches; } intent_page1;
@@ -33,7 +33,7 @@ rq_err intent_pages_check(const files_io *io, int intent_fd, const intent *in, u
 
 /* Makes the database file what it is behind the checkpoint. Syncs nothing. May be repeated.
  * Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
-rq_err intent_pages_copy(const files_io *io, int intent_fd, const intent *in, int database_fd);
+rq_err intent_pages_copy(const live_files *files, int intent_fd, const intent *in);
 
 /* Makes a WAL of the pages, for a disk that is too full for intent_pages_copy(). It takes the place of what the WAL
  * has. Errors: as above. */

@@ -16,6 +16,7 @@ enum { GROWTH_BYTES = 1024 * 1024 }; /* between two checks of the free space */
 typedef struct version {
         uint32_t page;
         uint32_t slot; /* in the file */
+        page_crc sum;
         pin_range pins;
 } version;
 
@@ -97,8 +98,9 @@ static rq_err take_slot(old_pages *o, uint64_t reserve_bytes, uint32_t *ret_slot
         return RQ_OK;
 }
 
-rq_err old_pages_add(old_pages *o, uint32_t page, pin_range pins, const void *data, uint64_t reserve_bytes) {
-        version v = { .page = page, .pins = pins };
+rq_err old_pages_add(old_pages *o, uint32_t page, pin_range pins, const void *data, page_crc sum,
+                     uint64_t reserve_bytes) {
+        version v = { .page = page, .sum = sum, .pins = pins };
         const size_t count = count_of(&o->added);
         rq_assert(count == 0 || is_before(version_at(&o->added, count - 1), page, pins.first));
         rq_err r = o->fd < 0 ? open_file(o) : RQ_OK;
@@ -197,7 +199,7 @@ void old_pages_sweep(old_pages *o, const uint64_t *ids, size_t count) {
 
 /* --- reading ----------------------------------------------------------------------------------- */
 
-bool old_pages_find(old_pages *o, uint32_t page, uint64_t id, int *ret_fd, uint64_t *ret_offset) {
+bool old_pages_find(old_pages *o, uint32_t page, uint64_t id, page_place *ret_place) {
         if (id > atomic_load(&o->last_id))
                 return false;
         (void) pthread_mutex_lock(&o->mutex);
@@ -211,10 +213,9 @@ bool old_pages_find(old_pages *o, uint32_t page, uint64_t id, int *ret_fd, uint6
         }
         const version *v = low < count_of(&o->versions) ? version_at(&o->versions, low) : NULL;
         const bool found = v != NULL && v->page == page && v->pins.first <= id;
-        if (found) {
-                *ret_fd = o->fd;
-                *ret_offset = (uint64_t) v->slot * o->page_size;
-        }
+        if (found)
+                *ret_place = (page_place) { .home = PAGE_IN_COPY, .page = page, .fd = o->fd,
+                                            .offset = (uint64_t) v->slot * o->page_size, .sum = v->sum };
         (void) pthread_mutex_unlock(&o->mutex);
         return found;
 }

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "disk/files_io.h"
+#include "disk/live_files.h"
 
 typedef struct old_pages old_pages;
 
@@ -23,7 +23,8 @@ old_pages *old_pages_free(old_pages *o);
 /* Stores a version of a page, which is found after old_pages_publish(). Calls come in ascending order of page and
  * pins. The file does not grow into the last reserve_bytes of the disk. Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, and
  * what errno names. */
-rq_err old_pages_add(old_pages *o, uint32_t page, pin_range pins, const void *data, uint64_t reserve_bytes);
+rq_err old_pages_add(old_pages *o, uint32_t page, pin_range pins, const void *data, page_crc sum,
+                     uint64_t reserve_bytes);
 
 /* Errors: RQ_ENOMEM. */
 rq_err old_pages_publish(old_pages *o);
@@ -35,7 +36,7 @@ void old_pages_abandon(old_pages *o);
 void old_pages_sweep(old_pages *o, const uint64_t *ids, size_t count);
 
 /* Where the version of a page for this pin is. It stays there until a sweep without that pin. False: there is none. */
-bool old_pages_find(old_pages *o, uint32_t page, uint64_t id, int *ret_fd, uint64_t *ret_offset);
+bool old_pages_find(old_pages *o, uint32_t page, uint64_t id, page_place *ret_place);
 
 /* The size of the file. */
 uint64_t old_pages_bytes(const old_pages *o);

@@ -17,7 +17,8 @@
 enum { RELIST_PAGES = 256 }; /* a checkpoint saves so many pages before it checks which pins are still held */
 
 struct pin_set {
-        pin_files files;
+        live_files files;
+        wal_index *index;
         uint32_t opened_pages; /* of the file; the wal-index knows the size only from the first commit on */
         old_pages *old;
 
@@ -32,16 +33,17 @@ struct pin_set {
         uint64_t base;                  /* and the frames before it */
 };
 
-rq_err pin_set_new(const pin_files *files, pin_set **ret_set) {
+rq_err pin_set_new(const live_files *files, int folder_fd, wal_index *index, pin_set **ret_set) {
         struct stat st;
         if (fstat(files->database_fd, &st) < 0)
                 return files_io_error(errno);
         pin_set *set = calloc(1, sizeof *set);
-        if (set == NULL || old_pages_new(files->io, files->folder_fd, files->page_size, &set->old) < 0) {
+        if (set == NULL || old_pages_new(files->io, folder_fd, files->page_size, &set->old) < 0) {
                 free(set);
                 return RQ_ENOMEM;
         }
         set->files = *files;
+        set->index = index;
         set->opened_pages = (uint32_t) (((uint64_t) st.st_size + files->page_size - 1) / files->page_size);
         rq_list_init(&set->pins);
         rq_assert(pthread_mutex_init(&set->mutex, NULL) == 0);
@@ -71,7 +73,7 @@ rq_err pin_take(pin_set *set, pin *p) {
         wal_position at;
         rq_assert(!pin_is_held(p));
         (void) pthread_mutex_lock(&set->mutex);
-        const bool known = wal_index_try_position(set->files.index, &at);
+        const bool known = wal_index_try_position(set->index, &at);
         if (known) {
                 const uint64_t base = base_of(set, at.salts);
                 p->set = set;
@@ -95,30 +97,18 @@ void pin_release(pin *p) {
 
 /* --- reading ----------------------------------------------------------------------------------- */
 
-typedef struct location {
-        int fd;
-        uint64_t offset;
-} location;
-
-static location locate_live(const pin_set *set, const pin_state *s, uint32_t page) {
-        const uint64_t copied = atomic_load(&set->copied), size = s->page_size;
+static page_place locate_live(const pin_set *set, const pin_state *s, uint32_t page) {
+        const uint64_t copied = atomic_load(&set->copied);
         const uint32_t frame = copied >= s->frames ? 0
-                                                   : wal_index_find(set->files.index, page,
-                                                                    (uint32_t) (copied - s->base),
+                                                   : wal_index_find(set->index, page, (uint32_t) (copied - s->base),
                                                                     (uint32_t) (s->frames - s->base));
-        if (frame == 0)
-                return (location) { set->files.database_fd, (page - 1) * size };
-        return (location) { set->files.wal_fd, WAL_HEADER_BYTES + frame * (WAL_FRAME_HEADER_BYTES + size) - size };
+        return live_files_place(&set->files, page, frame);
 }
 
-/* Of a byte within the state. It is right only if the epoch is the same before this call and after the read. */
-static location locate(const pin *p, uint64_t offset) {
-        const uint32_t page = (uint32_t) (offset / p->state.page_size) + 1;
-        location at;
-        if (!old_pages_find(p->set->old, page, p->state.id, &at.fd, &at.offset))
-                at = locate_live(p->set, &p->state, page);
-        at.offset += offset % p->state.page_size;
-        return at;
+/* Of a page within the state. It is right only if the epoch is the same before this call and after the read. */
+static page_place locate(const pin *p, uint32_t page) {
+        page_place at;
+        return old_pages_find(p->set->old, page, p->state.id, &at) ? at : locate_live(p->set, &p->state, page);
 }
 
 static bool is_still(const pin_set *set, uint64_t epoch) {
@@ -126,50 +116,46 @@ static bool is_still(const pin_set *set, uint64_t epoch) {
         return atomic_load(&set->epoch) == epoch;
 }
 
-/* The database file may end early: pages that were freed before they were ever written are in no file. */
-static rq_err read_at(const pin_set *set, location at, uint8_t *data, size_t size) {
-        size_t there;
-        if (files_io_read_at(set->files.io, at.fd, data, size, at.offset, &there) < 0)
-                return RQ_EIO;
-        memset(data + there, 0, size - there);
-        return there == size || at.fd == set->files.database_fd ? RQ_OK : RQ_EIO;
-}
-
-static rq_err read_in_page(const pin *p, uint64_t offset, uint8_t *data, size_t size) {
-        if (offset >= pin_bytes(p)) {
-                memset(data, 0, size);
+static rq_err read_page(const pin *p, uint64_t page, uint8_t *data) {
+        if (page > p->state.pages) {
+                memset(data, 0, p->state.page_size);
                 return RQ_OK;
         }
         for (;;) {
                 const uint64_t epoch = atomic_load(&p->set->epoch);
-                const rq_err r = read_at(p->set, locate(p, offset), data, size);
-                if (is_still(p->set, epoch))
-                        return r;
+                const page_place at = locate(p, (uint32_t) page);
+                const rq_err r = live_files_try_read(&p->set->files, &at, data);
+                if (!is_still(p->set, epoch))
+                        continue;
+                if (r == RQ_ECORRUPT)
+                        live_files_report(&p->set->files, &at);
+                return r;
         }
 }
 
-static size_t rest_of_page(const pin *p, uint64_t offset) {
-        return p->state.page_size - (size_t) (offset % p->state.page_size);
-}
-
 rq_err pin_read(const pin *p, uint64_t offset, void *data, size_t size) {
+        const uint32_t page_size = p->state.page_size;
+        RQ_CLEANUP(rq_freep) uint8_t *whole = NULL;
         rq_err r = RQ_OK;
         for (size_t done = 0, part; r >= 0 && done < size; done += part) {
-                part = rest_of_page(p, offset + done);
-                part = part < size - done ? part : size - done;
-                r = read_in_page(p, offset + done, (uint8_t *) data + done, part);
+                const uint64_t page = (offset + done) / page_size + 1;
+                const size_t skipped = (offset + done) % page_size;
+                part = page_size - skipped < size - done ? page_size - skipped : size - done;
+                if (part < page_size && whole == NULL && (whole = malloc(page_size)) == NULL)
+                        return RQ_ENOMEM;
+                r = read_page(p, page, part < page_size ? whole : (uint8_t *) data + done);
+                if (r >= 0 && part < page_size)
+                        memcpy((uint8_t *) data + done, whole + skipped, part);
         }
         return r;
 }
 
-bool pin_read_cached(const pin *p, uint64_t offset, void *data, size_t size) {
-        const files_io *io = p->set->files.io;
-        if (offset >= pin_bytes(p) || size > rest_of_page(p, offset))
+bool pin_read_cached(const pin *p, uint32_t page, uint8_t *ret_page) {
+        if (page > p->state.pages)
                 return false;
         const uint64_t epoch = atomic_load(&p->set->epoch);
-        const location at = locate(p, offset);
-        return io->pread_cached(io->context, at.fd, data, size, (off_t) at.offset) == (ssize_t) size &&
-               is_still(p->set, epoch);
+        const page_place at = locate(p, page);
+        return live_files_read_cached(&p->set->files, &at, ret_page) && is_still(p->set, epoch);
 }
 
 /* --- images ------------------------------------------------------------------------------------ */
@@ -183,7 +169,7 @@ static void mark_wal_pages(const pin *p, uint8_t *marks) {
         for (uint64_t at = atomic_load(&p->set->copied); at < s->frames; at += STEP) {
                 const uint32_t first = (uint32_t) (at - s->base),
                                count = s->frames - at < STEP ? (uint32_t) (s->frames - at) : STEP;
-                wal_index_pages(p->set->files.index, first, first + count, pages);
+                wal_index_pages(p->set->index, first, first + count, pages);
                 for (uint32_t i = 0; i < count; i++)
                         if (pages[i] <= s->pages)
                                 marks[pages[i] / 8] |= (uint8_t) (1u << pages[i] % 8);
@@ -205,11 +191,10 @@ rq_err pin_open_image(const pin *p, image_set *images, uint64_t index, image **r
         mark_wal_pages(p, in_wal);
         rq_err r = image_open_seen(images, index, pin_bytes(p), s->page_size, &i);
         for (uint32_t page = 1; r >= 0 && page <= s->pages; page++) {
-                location old;
-                if ((in_wal[page / 8] & 1u << page % 8) == 0 &&
-                    !old_pages_find(p->set->old, page, s->id, &old.fd, &old.offset))
+                page_place old;
+                if ((in_wal[page / 8] & 1u << page % 8) == 0 && !old_pages_find(p->set->old, page, s->id, &old))
                         continue;
-                r = pin_read(p, (uint64_t) (page - 1) * s->page_size, data, s->page_size);
+                r = read_page(p, page, data);
                 if (page == 1)
                         database_page1_seal(data);
                 if (r >= 0)
@@ -269,11 +254,12 @@ static rq_err list_older(saving *s) {
         return r;
 }
 
-static rq_err save_version(saving *s, uint32_t page, location from, pin_range pins) {
+static rq_err save_version(saving *s, uint32_t page, const page_place *from, pin_range pins) {
+        page_crc sum;
         if (pins.first == 0)
                 return RQ_OK;
-        const rq_err r = read_at(s->set, from, s->data, s->set->files.page_size);
-        return r < 0 ? r : old_pages_add(s->set->old, page, pins, s->data, s->reserve_bytes);
+        const rq_err r = live_files_read_to_keep(&s->set->files, from, s->data, &sum);
+        return r < 0 ? r : old_pages_add(s->set->old, page, pins, s->data, sum, s->reserve_bytes);
 }
 
 /* Saves a page for the pins that are older than this frame. Pins that read the same version share one copy. */
@@ -281,23 +267,23 @@ static rq_err save_page(saving *s, uint32_t page, uint64_t changed_frame) {
         rq_err r = ++s->visited % RELIST_PAGES == 0 ? list_older(s) : RQ_OK;
         const pin_state *older = (const pin_state *) (const void *) s->older.data;
         pin_range pins = {0};
-        location from = { .fd = -1 }, at;
+        page_place from = { .fd = -1 }, at;
         for (size_t i = 0; r >= 0 && i < s->older.size / sizeof *older && older[i].frames < changed_frame; i++) {
-                if (page > older[i].pages || old_pages_find(s->set->old, page, older[i].id, &at.fd, &at.offset))
+                if (page > older[i].pages || old_pages_find(s->set->old, page, older[i].id, &at))
                         continue;
                 at = locate_live(s->set, &older[i], page);
                 if (at.fd != from.fd || at.offset != from.offset) {
-                        r = save_version(s, page, from, pins);
+                        r = save_version(s, page, &from, pins);
                         from = at;
                         pins.first = older[i].id;
                 }
                 pins.last = older[i].id;
         }
-        return r < 0 ? r : save_version(s, page, from, pins);
+        return r < 0 ? r : save_version(s, page, &from, pins);
 }
 
 static rq_err save_pages(saving *s, const wal_newest *newest) {
-        const pin_files *files = &s->set->files;
+        const live_files *files = &s->set->files;
         const uint64_t bytes = (uint64_t) newest->pages * files->page_size;
         struct stat st;
         if (fstat(files->database_fd, &st) < 0)

@@ -16,23 +16,15 @@
 
 #include "base/err.h"
 #include "base/list.h"
-#include "disk/files_io.h"
+#include "disk/live_files.h"
 #include "disk/wal_copy.h"
 #include "disk/wal_index.h"
 
 /* All pins of one database. */
 typedef struct pin_set pin_set;
 
-/* Everything is borrowed until pin_set_free(). */
-typedef struct pin_files {
-        const files_io *io;
-        int folder_fd, database_fd, wal_fd;
-        wal_index *index;
-        uint32_t page_size;
-} pin_files;
-
-/* To be called before the first commit or checkpoint. Errors: RQ_ENOMEM, RQ_EIO. */
-rq_err pin_set_new(const pin_files *files, pin_set **ret_set);
+/* To be called before the first commit or checkpoint. Everything is borrowed. Errors: RQ_ENOMEM, RQ_EIO. */
+rq_err pin_set_new(const live_files *files, int folder_fd, wal_index *index, pin_set **ret_set);
 pin_set *pin_set_free(pin_set *set); /* no pin may be held */
 
 /* The disk space that old pages take. */
@@ -60,13 +52,13 @@ static inline bool pin_is_held(const pin *p) { return p->set != NULL; }
 static inline uint64_t pin_bytes(const pin *p) { return (uint64_t) p->state.pages * p->state.page_size; }
 
 /* Reads the state as if it were a database file. What is beyond its end reads as zeros. The journal mode on page 1
- * may be either. Errors: RQ_EIO. */
+ * may be either. Errors: those of live_files_read(), so RQ_ECORRUPT after damage was reported. */
 rq_err pin_read(const pin *p, uint64_t offset, void *data, size_t size);
 
-/* The same without waiting for the disk. False: that is not possible now. */
-bool pin_read_cached(const pin *p, uint64_t offset, void *data, size_t size);
+/* Reads one whole page without waiting for the disk. False: that is not possible now. */
+bool pin_read_cached(const pin *p, uint32_t page, uint8_t *ret_page);
 
-/* Opens an image of the state, which outlives the pin. Errors: those of image_open_seen(). */
+/* Opens an image of the state, which outlives the pin. Errors: those of image_open_seen() and pin_read(). */
 struct image;
 struct image_set;
 rq_err pin_open_image(const pin *p, struct image_set *images, uint64_t index, struct image **ret_image);

@@ -24,6 +24,7 @@ typedef struct recover_context {
         rq_buf *problem;
         recovery found;
         database_facts facts;
+        bool has_new_sums;
         bool pending; /* found.last was begun and not finished */
 } recover_context;
 
@@ -31,7 +32,15 @@ void recovery_done(recovery *r) {
         rq_closep(&r->database_fd);
         rq_closep(&r->wal_fd);
         rq_closep(&r->intent_fd);
+        (void) page_sums_free(r->sums);
+        (void) frame_sums_free(r->frames);
         *r = RECOVERY_EMPTY;
+}
+
+live_files recovery_files(const recovery *r, const files_io *io, damage_record *damage) {
+        return (live_files) { .io = io, .database_fd = r->database_fd, .wal_fd = r->wal_fd,
+                              .page_size = r->state.database.page_size, .sums = r->sums, .frames = r->frames,
+                              .damage = damage };
 }
 
 static void context_done(recover_context *c) {
@@ -125,7 +134,7 @@ static rq_err try_record(recover_context *c, bool *ret_fits) {
                 if (c->found.wal_fd < 0)
                         return RQ_OK;
                 r = wal_check(c->io, c->found.wal_fd, &at.extent, c->pending ? last->extent.frames : 0,
-                              c->facts.page1_crc, &report);
+                              c->facts.page1_crc, c->found.frames, &report);
                 if (r < 0)
                         return r;
                 if (report.verdict != WAL_GOOD) {
@@ -176,7 +185,8 @@ static rq_err check_intent(recover_context *c) {
                 return problem(c, RQ_EDIVERGED,
                                DATABASE_WAL_NAME ": missing, but intent says that a checkpoint to index %" PRIu64
                                " had begun; " ADVICE, last->position.index);
-        r = wal_check(c->io, c->found.wal_fd, &last->extent, last->extent.frames, c->facts.page1_crc, &report);
+        r = wal_check(c->io, c->found.wal_fd, &last->extent, last->extent.frames, c->facts.page1_crc, c->found.frames,
+                      &report);
         if (r < 0)
                 return problem(c, r, DATABASE_WAL_NAME ": cannot be read: %s", rq_err_text(r));
         if (report.verdict != WAL_GOOD)
@@ -251,6 +261,10 @@ static rq_err decide(recover_context *c) {
                 return RQ_OK;
         }
         r = database_file_facts(c->io, c->found.database_fd, &c->facts);
+        if (r == RQ_EIO)
+                r = database_file_facts(c->io, c->found.database_fd, &c->facts);
+        if (r == RQ_EIO)
+                return problem(c, RQ_ECORRUPT, DATABASE_FILE_NAME ": the disk cannot read page 1; " ADVICE);
         if (r < 0)
                 return problem(c, r == RQ_ECORRUPT ? RQ_EDIVERGED : r, DATABASE_FILE_NAME ", offset 0: %s; " ADVICE,
                                rq_err_text(r));
@@ -341,6 +355,41 @@ static rq_err cut_wal(recover_context *c) {
         return c->io->truncate(c->io->context, c->found.wal_fd, (off_t) bytes) < 0 ? files_io_error(errno) : RQ_OK;
 }
 
+/* If the sums are missing or cannot be trusted, they start empty with a new id, which *state* must then get. */
+static rq_err open_sums(recover_context *c) {
+        recovery *f = &c->found;
+        const uint32_t pages = (uint32_t) (f->state.database.bytes / (f->state.database.page_size ?: 1));
+        /* An intent was replaced before its checkpoint had finished. It may have cut the file, which no later intent
+         * tells. */
+        if (f->way != RECOVER_SWAP && f->last.generation > f->state.generation + 1)
+                f->state.sums.id = 0;
+        rq_err r = page_sums_open(c->io, c->folder_fd, O_RDWR, &f->state.sums, pages, &f->sums);
+        if (r != RQ_ENOENT)
+                return r;
+        c->has_new_sums = true;
+        r = page_sums_create(c->io, c->folder_fd, SUMS_FILE_NAME, pages, &f->sums);
+        return r < 0 ? r : page_sums_save(f->sums, &f->state.sums);
+}
+
+/* The checkpoint of these frames stays unfinished, so the file may have either version of their pages, and either
+ * size. Readers use the WAL until the next checkpoint has written them. */
+static rq_err forget_unfinished(recover_context *c, uint32_t frames) {
+        recovery *f = &c->found;
+        struct stat st;
+        if (fstat(f->database_fd, &st) < 0)
+                return files_io_error(errno);
+        const uint64_t there = (uint64_t) st.st_size / f->state.database.page_size;
+        page_sums_lock(f->sums);
+        rq_err r = there < page_sums_pages(f->sums) ? page_sums_resize(f->sums, (uint32_t) there) : RQ_OK;
+        for (uint32_t frame = 1; r >= 0 && frame <= frames; frame++) {
+                const uint32_t page = frame_sums_get(f->frames, frame).page;
+                if (page >= 1 && page <= page_sums_pages(f->sums))
+                        r = page_sums_set(f->sums, page, PAGE_CRC_UNKNOWN);
+        }
+        page_sums_unlock(f->sums);
+        return r;
+}
+
 static rq_err create(recover_context *c) {
         rq_err r;
         rq_closep(&c->found.database_fd);
@@ -353,6 +402,11 @@ static rq_err create(recover_context *c) {
                 r = intent_read(c->io, c->folder_fd, &c->found.intent_fd, &c->found.last, c->problem);
         if (r == RQ_OK)
                 r = database_file_facts(c->io, c->found.database_fd, &c->found.state.database);
+        if (r == RQ_OK)
+                r = page_sums_build(c->io, c->folder_fd, SUMS_FILE_NAME, c->found.database_fd,
+                                    &c->found.state.database, false, &c->found.state.sums);
+        if (r == RQ_OK)
+                r = open_sums(c);
         if (r == RQ_OK)
                 r = open_wal(c);
         if (r < 0)
@@ -370,7 +424,7 @@ static rq_err make_durable(recover_context *c) {
         rq_err r = RQ_OK;
         if (c->found.way == RECOVER_INTENT || c->found.way == RECOVER_SWAP)
                 return intent_write(c->io, c->found.intent_fd, &c->found.last);
-        if (c->found.way == RECOVER_STATE)
+        if (c->found.way == RECOVER_STATE || c->has_new_sums)
                 r = state_file_write(c->io, c->folder_fd, &c->found.state);
         /* The next checkpoint writes over the pages of the intent before this one, which count until this one is
          * durable. */
@@ -385,17 +439,30 @@ static rq_err make_durable(recover_context *c) {
         return r;
 }
 
+static rq_err copy_intended(recover_context *c) {
+        recovery *f = &c->found;
+        const live_files files = recovery_files(f, c->io, NULL);
+        RQ_CLEANUP(wal_newest_done) wal_newest newest = {0};
+        if (f->last.extent.page_size != files.page_size)
+                return RQ_ECORRUPT;
+        if (f->last.kind == INTENT_PAGES)
+                return intent_pages_copy(&files, f->intent_fd, &f->last);
+        const rq_err r = wal_newest_find(f->frames, 0, f->keep.frames, &newest);
+        return r < 0 ? r : wal_copy(&files, &newest, NULL, NULL);
+}
+
 /* Finishes the checkpoint that had begun. */
 static rq_err finish_checkpoint(recover_context *c) {
         recovery *f = &c->found;
-        rq_err r = f->last.kind == INTENT_PAGES ? intent_pages_copy(c->io, f->intent_fd, &f->last, f->database_fd)
-                                                : wal_copy(c->io, f->wal_fd, f->database_fd, &f->keep, 0);
+        rq_err r = copy_intended(c);
         if (r < 0)
                 return r;
         if (c->io->sync(c->io->context, f->database_fd) < 0)
                 return files_io_error(errno);
         state_file next = f->state;
         r = database_file_facts(c->io, f->database_fd, &next.database);
+        if (r >= 0)
+                r = page_sums_save(f->sums, &next.sums);
         if (r < 0)
                 return r;
         next.position = f->last.position;
@@ -428,7 +495,30 @@ static rq_err finish_swap(recover_context *c) {
         f->state.database = f->last.facts;
         f->state.position = f->last.position;
         f->state.generation = f->last.generation;
-        return state_file_write(c->io, c->folder_fd, &f->state);
+        f->state.sums = (sums_state) { .id = f->last.sums_id };
+        r = open_sums(c);
+        return r < 0 ? r : state_file_write(c->io, c->folder_fd, &f->state);
+}
+
+/* The disk is too full to finish the checkpoint. Whatever is in the file by now, the frames of the intent override it.
+ * So the WAL is kept, and the next checkpoint copies them again. */
+static rq_err keep_unfinished(recover_context *c) {
+        recovery *f = &c->found;
+        wal_report report = {0};
+        rq_err r = RQ_OK;
+        if (f->last.kind == INTENT_PAGES) {
+                r = intent_pages_to_wal(c->io, f->intent_fd, &f->last, f->wal_fd, &f->keep);
+                if (r == RQ_OK)
+                        r = cut_wal(c);
+                if (r == RQ_OK)
+                        r = wal_check(c->io, f->wal_fd, &f->keep, 0, 0, f->frames, &report);
+                if (r < 0 || report.verdict != WAL_GOOD)
+                        return r < 0 ? r : RQ_EIO;
+        }
+        rq_log_event(LOG_WARNING, RQ_MSG_DISK_FULL,
+                     "No space to finish the checkpoint of %s: it is finished when there is; reads go on",
+                     c->folder_path);
+        return forget_unfinished(c, f->keep.frames);
 }
 
 static rq_err perform(recover_context *c) {
@@ -440,10 +530,13 @@ static rq_err perform(recover_context *c) {
                 return create(c);
         if (c->found.way != RECOVER_RECORD)
                 runtime_record_clear(c->record);
-        r = make_durable(c);
+        r = c->found.way != RECOVER_SWAP ? open_sums(c) : RQ_OK;
+        if (r == RQ_OK)
+                r = make_durable(c);
         if (r == RQ_OK && c->found.way == RECOVER_SWAP)
                 return finish_swap(c);
-        swap_discard(c->io, c->folder_fd); /* no intent names it */
+        if (c->found.way != RECOVER_SWAP)
+                swap_discard(c->io, c->folder_fd); /* no intent names it */
         if (r == RQ_OK && (!was_closed || c->found.wal_fd < 0))
                 r = open_wal(c);
         const bool finish = c->found.way == RECOVER_INTENT, of_pages = finish && c->found.last.kind == INTENT_PAGES;
@@ -451,21 +544,9 @@ static rq_err perform(recover_context *c) {
                 r = cut_wal(c);
         if (r == RQ_OK && finish)
                 r = finish_checkpoint(c);
-        if (r != RQ_ENOSPC || !finish || c->found.wal_fd < 0)
-                return r;
-        /* Whatever is in the file by now, the frames of the intent stand before it. So the WAL is kept, and the next
-         * checkpoint copies them again. */
-        if (of_pages) {
-                r = intent_pages_to_wal(c->io, c->found.intent_fd, &c->found.last, c->found.wal_fd, &c->found.keep);
-                if (r == RQ_OK)
-                        r = cut_wal(c);
-                if (r < 0)
-                        return r;
-        }
-        rq_log_event(LOG_WARNING, RQ_MSG_DISK_FULL,
-                     "No space to finish the checkpoint of %s: it is finished when there is; reads go on",
-                     c->folder_path);
-        return RQ_OK;
+        if (r == RQ_OK && c->pending && !finish)
+                r = forget_unfinished(c, c->found.last.extent.frames);
+        return r == RQ_ENOSPC && finish && c->found.wal_fd >= 0 && c->found.sums != NULL ? keep_unfinished(c) : r;
 }
 
 rq_err recover(const files_io *io, int folder_fd, const char *folder_path, runtime_record *record,
@@ -476,6 +557,8 @@ rq_err recover(const files_io *io, int folder_fd, const char *folder_path, runti
                 .problem = ret_problem,
                 .found = RECOVERY_EMPTY
         };
+        if (frame_sums_new(&c.found.frames) < 0)
+                return RQ_ENOMEM;
         rq_err r = state_file_read(io, folder_fd, &c.found.state, &text);
         if (r == RQ_ENOENT)
                 r = decide_fresh(&c);

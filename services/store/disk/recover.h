@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "disk/files_io.h"
 #include "disk/intent.h"
+#include "disk/live_files.h"
 #include "disk/runtime_record.h"
 #include "disk/state_file.h"
 
@@ -26,6 +27,8 @@ typedef struct recovery {
         intent last;              /* the newest one on disk; generation 0: none */
         store_state position;     /* where file and WAL together stand */
         wal_extent keep;          /* what the WAL holds now */
+        page_sums *sums;          /* of the database file */
+        frame_sums *frames;       /* of that WAL */
 } recovery;
 
 #define RECOVERY_EMPTY ((recovery) { .database_fd = -1, .wal_fd = -1, .intent_fd = -1 })
@@ -39,6 +42,9 @@ rq_err recover(const files_io *io, int folder_fd, const char *folder_path, runti
 /* Lets the next recover() skip its sync of the directory. The database must be closed, and all names in its directory
  * must be durable. A failure only costs that sync. */
 void recover_mark_closed(int folder_fd);
+
+/* The recovered files, borrowed from r. damage may be NULL. */
+live_files recovery_files(const recovery *r, const files_io *io, damage_record *damage);
 
 /* Closes what is open; r is RECOVERY_EMPTY afterwards. */
 void recovery_done(recovery *r);

@@ -18,9 +18,12 @@ enum {
         SECTION_FOLDER   = 2, /* disk id, generation, the file's bytes, page size, change counter, checksum of page 1,
                                * zero */
         SECTION_SETTINGS = 3, /* flags, zero */
+        SECTION_SUMS     = 4, /* id, count, zero, and so many pages with their sums */
 
-        FOLDER_BYTES   = 48,
-        SETTINGS_BYTES = 8,
+        FOLDER_BYTES     = 48,
+        SETTINGS_BYTES   = 8,
+        SUMS_BYTES       = 16,
+        RECENT_SUM_BYTES = 8,
 
         SETTING_FOREIGN_KEYS = 1,
         SETTINGS_KNOWN       = SETTING_FOREIGN_KEYS,
@@ -33,7 +36,8 @@ static rq_err append_section(rq_buf *bytes, uint32_t tag, const void *data, size
         uint8_t head[SECTION_BYTES] = {0};
         rq_err r;
         rq_put_u32(head, tag);
-        rq_put_u32(head + 4, SECTION_CRITICAL);
+        /* Releases that don't maintain the sums must drop that section (hazard 40). */
+        rq_put_u32(head + 4, tag == SECTION_SUMS ? 0 : SECTION_CRITICAL);
         rq_put_u32(head + 8, (uint32_t) size);
         r = rq_buf_append(bytes, head, sizeof head);
         if (r < 0)
@@ -104,6 +108,36 @@ static void get_folder(const uint8_t *p, state_file *state) {
         state->database.page1_crc = rq_get_u32(p + 40);
 }
 
+static rq_err append_sums(rq_buf *bytes, const sums_state *sums) {
+        uint8_t data[SUMS_BYTES + SUMS_RECENT_MAX * RECENT_SUM_BYTES] = {0}, *p = data + SUMS_BYTES;
+        rq_put_u64(data, sums->id);
+        rq_put_u32(data + 8, sums->count);
+        for (uint32_t i = 0; i < sums->count; i++, p += RECENT_SUM_BYTES) {
+                rq_put_u32(p, sums->recent[i].page);
+                rq_put_u32(p + 4, sums->recent[i].sum);
+        }
+        return append_section(bytes, SECTION_SUMS, data, (size_t) (p - data));
+}
+
+/* A later version may list more sums than fit here. Then all are rebuilt. */
+static rq_err get_sums(rq_bytes data, sums_state *sums) {
+        const uint32_t count = rq_get_u32(data.data + 8);
+        const uint8_t *p = data.data + SUMS_BYTES;
+        if (count > (data.size - SUMS_BYTES) / RECENT_SUM_BYTES)
+                return RQ_ECORRUPT;
+        if (count > SUMS_RECENT_MAX || rq_get_u64(data.data) == 0)
+                return RQ_OK;
+        sums->id = rq_get_u64(data.data);
+        sums->count = count;
+        for (uint32_t i = 0; i < count; i++, p += RECENT_SUM_BYTES) {
+                sums->recent[i].page = rq_get_u32(p);
+                sums->recent[i].sum = rq_get_u32(p + 4);
+                if (sums->recent[i].page == 0)
+                        return RQ_ECORRUPT;
+        }
+        return RQ_OK;
+}
+
 rq_err state_file_encode(const state_file *state, rq_buf *ret_bytes) {
         RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
         uint8_t head[HEADER_BYTES] = {0}, position[STATE_POSITION_BYTES] = {0}, folder[FOLDER_BYTES] = {0};
@@ -122,6 +156,8 @@ rq_err state_file_encode(const state_file *state, rq_buf *ret_bytes) {
                 r = append_section(&bytes, SECTION_FOLDER, folder, sizeof folder);
         if (r == RQ_OK)
                 r = append_section(&bytes, SECTION_SETTINGS, settings, sizeof settings);
+        if (r == RQ_OK && state->sums.id != 0)
+                r = append_sums(&bytes, &state->sums);
         if (r < 0)
                 return r;
         if (bytes.size + CRC_BYTES > STATE_FILE_BYTES_MAX)
@@ -139,7 +175,8 @@ rq_err state_file_encode(const state_file *state, rq_buf *ret_bytes) {
 static rq_err decode_section(uint32_t tag, uint32_t flags, rq_bytes data, state_file *state, uint32_t *seen) {
         static const size_t size_min[] = { [SECTION_POSITION] = STATE_POSITION_BYTES,
                                            [SECTION_FOLDER] = FOLDER_BYTES,
-                                           [SECTION_SETTINGS] = SETTINGS_BYTES };
+                                           [SECTION_SETTINGS] = SETTINGS_BYTES,
+                                           [SECTION_SUMS] = SUMS_BYTES };
         if (tag == 0 || tag >= sizeof size_min / sizeof size_min[0])
                 return flags & SECTION_CRITICAL ? RQ_EVERSION : RQ_OK;
         if (data.size < size_min[tag] || (*seen & 1u << tag))
@@ -149,6 +186,8 @@ static rq_err decode_section(uint32_t tag, uint32_t flags, rq_bytes data, state_
                 state_position_get(data.data, &state->position);
         } else if (tag == SECTION_FOLDER) {
                 get_folder(data.data, state);
+        } else if (tag == SECTION_SUMS) {
+                return get_sums(data, &state->sums);
         } else {
                 uint32_t settings = rq_get_u32(data.data);
                 if ((settings & ~(uint32_t) SETTINGS_KNOWN) != 0)
@@ -178,7 +217,7 @@ static rq_err decode_sections(rq_bytes bytes, state_file *state, size_t *offset)
                         return r;
                 *offset += SECTION_BYTES + padded;
         }
-        return *offset == end && seen == needed ? RQ_OK : RQ_ECORRUPT;
+        return *offset == end && (seen & needed) == needed ? RQ_OK : RQ_ECORRUPT;
 }
 
 rq_err state_file_decode(rq_bytes bytes, state_file *ret_state, size_t *ret_offset) {

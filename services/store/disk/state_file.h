@@ -9,6 +9,7 @@
 #include "core/store_state.h"
 #include "disk/database_file.h"
 #include "disk/files_io.h"
+#include "disk/page_sums.h"
 
 #define STATE_FILE_NAME     "state"
 #define STATE_FILE_NEW_NAME "state.new"
@@ -23,6 +24,7 @@ typedef struct state_file {
         rq_uuid disk_id;         /* random, made when the folder was created */
         uint64_t generation;     /* of the last intent that was finished */
         database_facts database; /* an outsider's write would change these (hazard 16) */
+        sums_state sums;
 } state_file;
 
 /* Where the database stands, as the files of this folder have it: 0 index, 8 term, 16 clock, 24 hash,

@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "core/database_header.h"
+#include "disk/intent.h"
 #include "log/log.h"
 
 /* Checks the staged file. A store writes whole pages, and no more than the header counts. */
@@ -56,10 +57,44 @@ rq_err swap_prepare(const files_io *io, int folder_fd, database_facts *ret_facts
         return r;
 }
 
+static rq_err build_sums(const files_io *io, int folder_fd, const char *name, const database_facts *facts,
+                         bool whole_file, sums_state *ret_sums) {
+        RQ_CLEANUP(rq_closep) int fd = io->open(io->context, folder_fd, SWAP_FILE_NAME, O_RDONLY);
+        return fd < 0 ? files_io_error(errno) : page_sums_build(io, folder_fd, name, fd, facts, whole_file, ret_sums);
+}
+
+rq_err swap_write_sums(const files_io *io, int folder_fd, const database_facts *facts, uint64_t *ret_id) {
+        sums_state sums = {0};
+        const rq_err r = build_sums(io, folder_fd, SUMS_SWAP_NAME, facts, true, &sums);
+        if (r < 0 || io->sync_folder(io->context, folder_fd) < 0)
+                return r < 0 ? r : RQ_EIO;
+        *ret_id = sums.id;
+        return RQ_OK;
+}
+
+/* Without *state*, a start takes the directory for an empty one. */
+rq_err swap_into_empty(const files_io *io, int folder_fd, state_file *state) {
+        rq_err r = build_sums(io, folder_fd, SUMS_FILE_NAME, &state->database, false, &state->sums);
+        if (r >= 0)
+                r = intent_create(io, folder_fd);
+        if (r >= 0 && io->rename(io->context, folder_fd, SWAP_FILE_NAME, DATABASE_FILE_NAME) < 0)
+                r = files_io_error(errno);
+        return r < 0 ? r : state_file_write(io, folder_fd, state);
+}
+
 void swap_discard(const files_io *io, int folder_fd) {
+        static const char *const names[] = { SWAP_FILE_NAME, SUMS_SWAP_NAME };
         (void) io;
-        if (unlinkat(folder_fd, SWAP_FILE_NAME, 0) < 0 && errno != ENOENT)
-                (void) rq_log_error(rq_err_from_errno(errno), "Cannot delete " SWAP_FILE_NAME);
+        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+                if (unlinkat(folder_fd, names[i], 0) < 0 && errno != ENOENT)
+                        (void) rq_log_error(rq_err_from_errno(errno), "Cannot delete %s", names[i]);
+}
+
+/* They are missing if they were renamed before, or an earlier release has written the intent. */
+static rq_err finish_sums(const files_io *io, int folder_fd) {
+        if (io->rename(io->context, folder_fd, SUMS_SWAP_NAME, SUMS_FILE_NAME) < 0 && errno != ENOENT)
+                return files_io_error(errno);
+        return io->sync_folder(io->context, folder_fd) < 0 ? RQ_EIO : RQ_OK;
 }
 
 static bool is_file(const files_io *io, int fd, const database_facts *facts) {
@@ -72,8 +107,7 @@ rq_err swap_finish(const files_io *io, int folder_fd, const database_facts *fact
         if (!is_file(io, fd, facts)) {
                 if (!is_file(io, *database_fd, facts))
                         return RQ_EDIVERGED;
-                /* The rename may not be on disk yet. */
-                return io->sync_folder(io->context, folder_fd) < 0 ? RQ_EIO : RQ_OK;
+                return finish_sums(io, folder_fd); /* this also syncs the earlier rename */
         }
         /* Other programs must be kept out before and after the rename. */
         rq_err r = database_file_lock(fd);
@@ -83,5 +117,5 @@ rq_err swap_finish(const files_io *io, int folder_fd, const database_facts *fact
                 return files_io_error(errno);
         rq_closep(database_fd);
         *database_fd = RQ_TAKE(fd, -1);
-        return io->sync_folder(io->context, folder_fd) < 0 ? RQ_EIO : RQ_OK;
+        return finish_sums(io, folder_fd);
 }

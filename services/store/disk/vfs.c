@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "disk/database_file.h"
 #include "disk/free_room.h"
 #include "disk/lone_file.h"
@@ -42,7 +43,8 @@ struct vfs {
         char writer_name[32], reader_name[32];
         sqlite3_vfs *base; /* for everything that isn't a file: sleep, randomness, extensions */
         const files_io *io;
-        int folder_fd, database_fd, wal_fd;
+        int folder_fd;
+        live_files files; /* a view has its own WAL and frames, whose damage is not the database's */
         wal_index *index;
         pin_set *pins; /* NULL for a view, and without a database */
         atomic_uint_fast64_t clock_us;
@@ -160,63 +162,129 @@ static const pin *pin_of(const vfs_file *file) {
         return file->role == ROLE_DATABASE && pin_is_held(p) ? p : NULL;
 }
 
-static bool read_cached(const vfs_file *file, void *data, size_t size, sqlite3_int64 offset) {
-        const files_io *io = file->vfs->io;
-        const pin *p = pin_of(file);
-        if (io->pread_cached == NULL)
-                return false;
-        if (p != NULL)
-                return pin_read_cached(p, (uint64_t) offset, data, size);
-        return io->pread_cached(io->context, file->fd, data, size, (off_t) offset) == (ssize_t) size;
+/* Finds the frame that an offset of the WAL is in. *ret_within: counted from the frame's header. */
+static uint32_t frame_at(const vfs *v, uint64_t offset, size_t *ret_within) {
+        const uint64_t frame_bytes = WAL_FRAME_HEADER_BYTES + v->files.page_size;
+        *ret_within = (offset - WAL_HEADER_BYTES) % frame_bytes;
+        return (uint32_t) ((offset - WAL_HEADER_BYTES) / frame_bytes + 1);
 }
 
-static rq_err read_at(const vfs_file *file, void *data, size_t size, uint64_t offset, size_t *ret_size) {
+/* Reads a verified page: from the pin, if there is one. RQ_EAGAIN: without may_wait, that is not possible now. */
+static rq_err read_page(const vfs_file *file, const page_place *at, bool may_wait, uint8_t *ret_page) {
+        const live_files *files = &file->vfs->files;
         const pin *p = pin_of(file);
-        if (p == NULL)
-                return files_io_read_at(file->vfs->io, file->fd, data, size, offset, ret_size);
-        const uint64_t left = offset < pin_bytes(p) ? pin_bytes(p) - offset : 0;
-        *ret_size = left < size ? (size_t) left : size;
-        return pin_read(p, offset, data, *ret_size);
+        if (may_wait)
+                return p != NULL ? pin_read(p, at->offset, ret_page, files->page_size)
+                                 : live_files_read(files, at, ret_page);
+        const bool is_read = p != NULL ? pin_read_cached(p, at->page, ret_page)
+                                       : live_files_read_cached(files, at, ret_page);
+        return is_read ? RQ_OK : RQ_EAGAIN;
 }
 
 /* Another read may use the CPU while this one waits for the disk. */
-static rq_err read_lending_cpu(const vfs_file *file, void *data, size_t size, uint64_t offset, size_t *ret_size) {
+static rq_err read_lending_cpu(const vfs_file *file, const page_place *at, uint8_t *ret_page) {
+        if (hasty)
+                return read_page(file, at, false, ret_page);
         if (!cpu_job_is_awaited())
-                return read_at(file, data, size, offset, ret_size);
-        if (read_cached(file, data, size, (sqlite3_int64) offset)) {
-                *ret_size = size;
+                return read_page(file, at, true, ret_page);
+        if (read_page(file, at, false, ret_page) >= 0)
                 return RQ_OK;
-        }
         cpu_job_pause();
-        const rq_err r = read_at(file, data, size, offset, ret_size);
+        const rq_err r = read_page(file, at, true, ret_page);
         cpu_job_resume();
         return r;
+}
+
+/* SQLite reads large values in parts of pages, but only a whole page can be verified. */
+static rq_err read_in_page(const vfs_file *file, const page_place *at, size_t skipped, void *data, size_t size) {
+        const uint32_t page_size = file->vfs->files.page_size;
+        if (size == page_size && skipped == 0)
+                return read_lending_cpu(file, at, data);
+        if (skipped + size > page_size) /* a damaged header has given SQLite another page size */
+                return RQ_EINVAL;
+        RQ_CLEANUP(rq_freep) uint8_t *whole = malloc(page_size);
+        const rq_err r = whole == NULL ? RQ_ENOMEM : read_lending_cpu(file, at, whole);
+        if (r >= 0)
+                memcpy(data, whole + skipped, size);
+        return r;
+}
+
+/* For what is no page. *ret_size is less than size at the end of the file. */
+static rq_err read_plain(const vfs_file *file, void *data, size_t size, uint64_t offset, size_t *ret_size) {
+        const files_io *io = file->vfs->io;
+        if (!hasty)
+                return files_io_read_at(io, file->fd, data, size, offset, ret_size) < 0 ? RQ_EIO : RQ_OK;
+        *ret_size = size;
+        return io->pread_cached != NULL &&
+                               io->pread_cached(io->context, file->fd, data, size, (off_t) offset) == (ssize_t) size
+                       ? RQ_OK
+                       : RQ_EAGAIN;
+}
+
+/* A connection reads the header before it has a lock or a pin, but uses nothing of it that page 1 doesn't confirm. */
+static rq_err read_database(const vfs_file *file, uint8_t *data, size_t size, uint64_t offset, size_t *ret_size) {
+        const live_files *files = &file->vfs->files;
+        const pin *p = pin_of(file);
+        const page_place at = live_files_place(files, (uint32_t) (offset / files->page_size) + 1, 0);
+        *ret_size = p != NULL && at.page > p->state.pages ? 0 : size;
+        const rq_err r = p == NULL && file->lock == SQLITE_LOCK_NONE
+                                 ? read_plain(file, data, size, offset, ret_size)
+                                 : read_in_page(file, &at, (size_t) (offset - at.offset), data, size);
+        if (r >= 0)
+                show_wal_mode(data, *ret_size, offset);
+        return r;
+}
+
+/* SQLite reads a frame with its header to check or compute the WAL's own checksums. */
+static rq_err read_wal(const vfs_file *file, uint8_t *data, size_t size, uint64_t offset, size_t *ret_size) {
+        const live_files *files = &file->vfs->files;
+        size_t within;
+        if (offset < WAL_HEADER_BYTES)
+                return read_plain(file, data, size, offset, ret_size);
+        const uint32_t frame = frame_at(file->vfs, offset, &within);
+        if (within >= WAL_FRAME_HEADER_BYTES) {
+                const page_place at = live_files_place(files, frame_sums_get(files->frames, frame).page, frame);
+                *ret_size = size;
+                return read_in_page(file, &at, within - WAL_FRAME_HEADER_BYTES, data, size);
+        }
+        const rq_err r = read_plain(file, data, size, offset, ret_size);
+        if (r < 0 || *ret_size != WAL_FRAME_HEADER_BYTES + files->page_size)
+                return r;
+        return live_files_verify_frame(files, frame, data);
+}
+
+static int record_damage(vfs_file *file) {
+        if (file->writer)
+                atomic_store(&file->vfs->failure, VFS_DAMAGED);
+        return SQLITE_IOERR_DATA;
 }
 
 static int file_read(sqlite3_file *base, void *data, int size, sqlite3_int64 offset) {
         vfs_file *file = (vfs_file *) base;
         size_t done = 0;
+        rq_err r;
         if (file->role == ROLE_WAL && file->writer)
                 wal_frame_note_read(&file->vfs->frame, (uint64_t) offset);
-        if (hasty) {
-                if (delayed || hasty_reads-- == 0 || !read_cached(file, data, (size_t) size, offset)) {
-                        delayed = true;
-                        return SQLITE_IOERR_READ;
-                }
-                if (file->role == ROLE_DATABASE)
-                        show_wal_mode(data, (size_t) size, (uint64_t) offset);
-                return SQLITE_OK;
+        if (hasty && (delayed || hasty_reads-- == 0)) {
+                r = RQ_EAGAIN;
+        } else if (file->role == ROLE_DATABASE) {
+                r = read_database(file, data, (size_t) size, (uint64_t) offset, &done);
+        } else if (file->role == ROLE_TEMP) {
+                r = read_plain(file, data, (size_t) size, (uint64_t) offset, &done);
+        } else if (!hasty && file->writer && wal_seal_asked((size_t) size, (uint64_t) offset)) {
+                r = wal_seal_sum(&file->seal, &file->vfs->files, (uint64_t) offset, data);
+                if (r < 0 && (r != RQ_ECORRUPT || !damage_was_met(false)))
+                        return record(file, write_errno(r), SQLITE_IOERR_WRITE);
+                done = (size_t) size;
+        } else {
+                r = read_wal(file, data, (size_t) size, (uint64_t) offset, &done);
         }
-        rq_err r;
-        if (file->role == ROLE_WAL && file->writer && wal_seal_asked((size_t) size, (uint64_t) offset)) {
-                r = wal_seal_sum(&file->seal, file->vfs->io, file->fd, (uint64_t) offset, data);
-                return r < 0 ? record(file, write_errno(r), SQLITE_IOERR_WRITE) : SQLITE_OK;
-        }
-        r = read_lending_cpu(file, data, (size_t) size, (uint64_t) offset, &done);
+        if (r < 0 && would_wait())
+                return SQLITE_IOERR_READ;
+        if (r == RQ_ECORRUPT && (file->role == ROLE_DATABASE || file->vfs->of == NULL))
+                return record_damage(file);
         if (r < 0)
-                return record(file, EIO, SQLITE_IOERR_READ);
-        if (file->role == ROLE_DATABASE)
-                show_wal_mode(data, done, (uint64_t) offset);
+                return record(file, r == RQ_ENOMEM ? ENOMEM : EIO, SQLITE_IOERR_READ);
         if (done == (size_t) size)
                 return SQLITE_OK;
         memset((char *) data + done, 0, (size_t) size - done);
@@ -227,9 +295,22 @@ static bool may_write(const vfs_file *file) {
         return file->role == ROLE_TEMP || (file->role == ROLE_WAL && file->writer);
 }
 
+/* SQLite writes the WAL's header, a frame's header, or a frame's whole page. */
+static rq_err note_frame(vfs *v, const void *data, size_t size, uint64_t offset) {
+        size_t within;
+        if (offset < WAL_HEADER_BYTES)
+                return RQ_OK;
+        const uint32_t frame = frame_at(v, offset, &within);
+        if (within == 0)
+                return frame_sums_note_header(v->files.frames, frame, data);
+        rq_assert(within == WAL_FRAME_HEADER_BYTES && size == v->files.page_size);
+        frame_sums_note_page(v->files.frames, frame, data, v->files.page_size);
+        return RQ_OK;
+}
+
 static int write_wal(vfs_file *file, const void *data, size_t size, uint64_t offset) {
         vfs *v = file->vfs;
-        if (v->of == NULL && !wal_room_is_left(&file->room, v->database_fd, data, size, offset)) {
+        if (v->of == NULL && !wal_room_is_left(&file->room, v->files.database_fd, data, size, offset)) {
                 wal_frame_drop(&v->frame);
                 return record(file, ENOSPC, SQLITE_IOERR_WRITE);
         }
@@ -238,6 +319,10 @@ static int write_wal(vfs_file *file, const void *data, size_t size, uint64_t off
                 wal_frame_drop(&v->frame);
                 atomic_store(&v->failure, VFS_TOO_MUCH);
                 return SQLITE_IOERR_WRITE;
+        }
+        if (note_frame(v, data, size, offset) < 0) {
+                wal_frame_drop(&v->frame);
+                return record(file, ENOMEM, SQLITE_IOERR_WRITE);
         }
         const rq_err r = wal_frame_write(&v->frame, v->io, file->fd, data, size, offset);
         if (r < 0) {
@@ -465,10 +550,10 @@ static int vfs_open(sqlite3_vfs *base, sqlite3_filename name, sqlite3_file *ret_
         file->writer = base == &v->writer;
         if (flags & SQLITE_OPEN_MAIN_DB && name != NULL && is_database(name)) {
                 file->role = ROLE_DATABASE;
-                file->fd = v->database_fd;
+                file->fd = v->files.database_fd;
         } else if (flags & SQLITE_OPEN_WAL) {
                 file->role = ROLE_WAL;
-                file->fd = v->wal_fd;
+                file->fd = v->files.wal_fd;
                 /* If SQLite can't write the WAL, it refuses a checkpoint by a reader. */
                 if (!file->writer)
                         flags = (flags & ~(SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)) | SQLITE_OPEN_READONLY;
@@ -602,7 +687,7 @@ static sqlite3_vfs vfs_methods(vfs *v, const char *name) {
 
 /* The whole interface */
 
-static rq_err make_vfs(const files_io *io, int folder_fd, int database_fd, int wal_fd, vfs **ret_vfs) {
+static rq_err make_vfs(const files_io *io, int folder_fd, const live_files *files, vfs **ret_vfs) {
         vfs *v = calloc(1, sizeof *v);
         if (v == NULL)
                 return RQ_ENOMEM;
@@ -610,8 +695,7 @@ static rq_err make_vfs(const files_io *io, int folder_fd, int database_fd, int w
         v->io = io;
         v->failure_log = (rq_log_limit) { .interval_ms = 10000, .burst = 1 };
         v->folder_fd = folder_fd;
-        v->database_fd = database_fd;
-        v->wal_fd = wal_fd;
+        v->files = files != NULL ? *files : (live_files) { .database_fd = -1, .wal_fd = -1 };
         v->wal_bytes = UINT64_MAX;
         v->base = sqlite3_vfs_find(NULL);
         if (v->base == NULL || wal_index_new(&v->index) < 0) {
@@ -640,15 +724,13 @@ static void skip_access_times(int fd) {
                 (void) fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NOATIME);
 }
 
-rq_err vfs_new(const files_io *io, int folder_fd, int database_fd, int wal_fd, uint32_t page_size, vfs **ret_vfs) {
+rq_err vfs_new(const files_io *io, int folder_fd, const live_files *files, vfs **ret_vfs) {
         vfs *v;
-        rq_err r = make_vfs(io, folder_fd, database_fd, wal_fd, &v);
+        rq_err r = make_vfs(io, folder_fd, files, &v);
         if (r < 0)
                 return r;
-        skip_access_times(wal_fd);
-        const pin_files files = { .io = io, .folder_fd = folder_fd, .database_fd = database_fd, .wal_fd = wal_fd,
-                                  .index = v->index, .page_size = page_size };
-        r = database_fd >= 0 ? pin_set_new(&files, &v->pins) : RQ_OK;
+        skip_access_times(v->files.wal_fd);
+        r = files != NULL ? pin_set_new(files, folder_fd, v->index, &v->pins) : RQ_OK;
         if (r < 0)
                 vfs_free(v);
         else
@@ -657,13 +739,19 @@ rq_err vfs_new(const files_io *io, int folder_fd, int database_fd, int wal_fd, u
 }
 
 rq_err vfs_new_view(vfs *of, vfs **ret_view) {
-        const int fd = files_io_open_unnamed(of->io, of->folder_fd);
-        if (fd < 0)
-                return files_io_error(errno);
+        live_files files = of->files;
         vfs *view;
-        rq_err r = make_vfs(of->io, of->folder_fd, of->database_fd, fd, &view);
+        files.damage = NULL;
+        files.frames = NULL;
+        files.wal_fd = files_io_open_unnamed(of->io, of->folder_fd);
+        if (files.wal_fd < 0)
+                return files_io_error(errno);
+        rq_err r = frame_sums_new(&files.frames);
+        if (r >= 0)
+                r = make_vfs(of->io, of->folder_fd, &files, &view);
         if (r < 0) {
-                (void) close(fd);
+                (void) frame_sums_free(files.frames);
+                (void) close(files.wal_fd);
                 return r;
         }
         view->of = of;
@@ -693,7 +781,7 @@ rq_err vfs_view_begin(vfs *view) {
 void vfs_view_end(vfs *view) {
         pin_release(&view->pin);
         if (vfs_view_bytes(view) > 0)
-                (void) view->io->truncate(view->io->context, view->wal_fd, 0);
+                (void) view->io->truncate(view->io->context, view->files.wal_fd, 0);
         atomic_store(&view->own_bytes, 0);
 }
 
@@ -704,7 +792,8 @@ vfs *vfs_free(vfs *v) {
                 return NULL;
         if (v->of != NULL) {
                 vfs_view_end(v);
-                (void) close(v->wal_fd);
+                (void) close(v->files.wal_fd);
+                (void) frame_sums_free(v->files.frames);
         }
         if (v->registered) {
                 (void) sqlite3_vfs_unregister(&v->writer);
@@ -732,7 +821,7 @@ void vfs_set_clock(vfs *v, uint64_t clock_us) {
 
 bool vfs_wal_exceeds(vfs *v, uint64_t bytes) {
         struct stat st;
-        if (v->wal_bytes == UINT64_MAX && fstat(v->wal_fd, &st) == 0)
+        if (v->wal_bytes == UINT64_MAX && fstat(v->files.wal_fd, &st) == 0)
                 v->wal_bytes = (uint64_t) st.st_size;
         return v->wal_bytes > bytes;
 }

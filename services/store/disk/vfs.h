@@ -6,6 +6,8 @@
  * Only the writer uses the WAL through SQLite. To a reader the WAL is empty, and the database file is the state that
  * its transaction has pinned (pin.h).
  *
+ * Each page that is read is verified (live_files.h). Damage is SQLITE_IOERR_DATA, and the writer records it.
+ *
  * All connections share the descriptors given to vfs_new, so that none is ever closed under another
  * one's locks (hazard 15). Locks and the wal-index are in memory (hazard 16). xSync does nothing:
  * the caller syncs. The WAL is whatever file wal_fd is, whatever name SQLite has for it. Knows
@@ -18,17 +20,17 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "disk/files_io.h"
+#include "disk/live_files.h"
 #include "disk/pin.h"
 #include "disk/wal_index.h"
 
 typedef struct vfs vfs;
 
-typedef enum vfs_failure { VFS_OK, VFS_FULL, VFS_IO, VFS_TOO_MUCH } vfs_failure;
+typedef enum vfs_failure { VFS_OK, VFS_FULL, VFS_IO, VFS_TOO_MUCH, VFS_DAMAGED } vfs_failure;
 
 /* Registers the VFSes with SQLite. Descriptors and io are borrowed until vfs_free.
- * Without a database (database_fd is -1) they serve temporary files only. Errors: RQ_ENOMEM, RQ_EIO. */
-rq_err vfs_new(const files_io *io, int folder_fd, int database_fd, int wal_fd, uint32_t page_size, vfs **ret_vfs);
+ * Without a database (files is NULL) they serve temporary files only. Errors: RQ_ENOMEM, RQ_EIO. */
+rq_err vfs_new(const files_io *io, int folder_fd, const live_files *files, vfs **ret_vfs);
 
 /* A view of the same database for one connection, which is opened with vfs_writer_name(). From
  * vfs_view_begin() to vfs_view_end() the connection sees the state of the begin. It writes into a

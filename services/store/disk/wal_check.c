@@ -38,7 +38,7 @@ static wal_verdict check_frame(const uint8_t *frame, const wal_extent *extent, b
 }
 
 rq_err wal_check(const files_io *io, int fd, const wal_extent *extent, uint32_t page1_frames, uint32_t page1_crc,
-                 wal_report *ret_report) {
+                 frame_sums *frames, wal_report *ret_report) {
         RQ_CLEANUP(rq_freep) uint8_t *frame = NULL;
         wal_report report = {0};
         wal_sum sum = {0};
@@ -64,6 +64,11 @@ rq_err wal_check(const files_io *io, int fd, const wal_extent *extent, uint32_t 
                 if (r < 0)
                         return r;
                 report.verdict = size < frame_bytes ? WAL_SHORT : check_frame(frame, extent, i == extent->frames, &sum);
+                if (frames != NULL && report.verdict == WAL_GOOD) {
+                        if (frame_sums_note_header(frames, i, frame) < 0)
+                                return RQ_ENOMEM;
+                        frame_sums_note_page(frames, i, frame + WAL_FRAME_HEADER_BYTES, extent->page_size);
+                }
                 if (i <= page1_frames && wal_get_be32(frame) == 1) {
                         report.page1_seen = true;
                         database_page1_seal(frame + WAL_FRAME_HEADER_BYTES);

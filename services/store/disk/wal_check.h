@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "disk/files_io.h"
+#include "disk/frame_sums.h"
 
 enum { WAL_HEADER_BYTES = 32, WAL_FRAME_HEADER_BYTES = 24, WAL_SALTS_BYTES = 8 };
 
@@ -33,9 +34,10 @@ typedef struct wal_report {
         bool page1_matches;  /* and at least once it has the checksum that was asked for, as it is on disk */
 } wal_report;
 
-/* A WAL that doesn't fit is a verdict, not an error. Errors: RQ_EIO, RQ_ENOMEM. */
+/* A WAL that doesn't fit is a verdict, not an error. The good frames are noted in `frames`, unless that is NULL.
+ * Errors: RQ_EIO, RQ_ENOMEM. */
 rq_err wal_check(const files_io *io, int fd, const wal_extent *extent, uint32_t page1_frames, uint32_t page1_crc,
-                 wal_report *ret_report);
+                 frame_sums *frames, wal_report *ret_report);
 
 /* A few words for messages, such as "ends early". */
 const char *wal_verdict_text(wal_verdict verdict);

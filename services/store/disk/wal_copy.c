@@ -1,9 +1,7 @@
 #include "disk/wal_copy.h"
 
-#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/assert.h"
 #include "base/cleanup.h"
@@ -29,55 +27,22 @@ static int compare(const void *a, const void *b) {
         return x < y ? -1 : x > y;
 }
 
-static uint64_t frame_offset(const wal_extent *extent, uint32_t frame) {
-        return WAL_HEADER_BYTES + (uint64_t) (frame - 1) * (WAL_FRAME_HEADER_BYTES + (uint64_t) extent->page_size);
-}
-
-static uint32_t get_be32(const uint8_t *p) {
-        uint32_t v;
-        memcpy(&v, p, sizeof v);
-        return be32toh(v);
-}
-
-/* Lists the pages and frames. *ret_pages: the size of the database after the last frame. */
-static rq_err list_frames(const files_io *io, int wal_fd, const wal_extent *extent, uint32_t from, page_frame *list,
-                          const write_pace *pace, uint32_t *ret_pages) {
-        pace_state paced = {0};
-        uint8_t head[WAL_FRAME_HEADER_BYTES];
-        for (uint32_t frame = from + 1; frame <= extent->frames; frame++) {
-                size_t size;
-                rq_err r = files_io_read_at(io, wal_fd, head, sizeof head, frame_offset(extent, frame), &size);
-                if (r < 0)
-                        return r;
-                if (size < sizeof head || memcmp(head + 8, extent->salts, WAL_SALTS_BYTES) != 0)
-                        return RQ_ECORRUPT;
-                list[frame - from - 1] = (page_frame) get_be32(head) << 32 | frame;
-                pace_read(pace, &paced);
-        }
-        if (get_be32(head + 4) == 0)
-                return RQ_ECORRUPT;
-        *ret_pages = get_be32(head + 4);
-        return RQ_OK;
-}
-
 void wal_newest_done(wal_newest *n) {
         free(n->frames);
         *n = (wal_newest) {0};
 }
 
-rq_err wal_newest_find(const files_io *io, int wal_fd, const wal_extent *extent, uint32_t from,
-                       const write_pace *pace, wal_newest *ret_newest) {
-        RQ_CLEANUP(rq_freep) page_frame *list = NULL;
-        const uint32_t all = extent->frames - from;
-        uint32_t pages = 0, count = 0;
-
-        rq_assert(from < extent->frames);
-        list = malloc(all * sizeof *list);
+rq_err wal_newest_find(frame_sums *frames, uint32_t from, uint32_t last, wal_newest *ret_newest) {
+        rq_assert(from < last);
+        const uint32_t all = last - from, pages = frame_sums_get(frames, last).database_pages;
+        uint32_t count = 0;
+        if (pages == 0)
+                return RQ_ECORRUPT;
+        RQ_CLEANUP(rq_freep) page_frame *list = malloc(all * sizeof *list);
         if (list == NULL)
                 return RQ_ENOMEM;
-        rq_err r = list_frames(io, wal_fd, extent, from, list, pace, &pages);
-        if (r < 0)
-                return r;
+        for (uint32_t i = 0; i < all; i++)
+                list[i] = (page_frame) frame_sums_get(frames, from + 1 + i).page << 32 | (from + 1 + i);
         qsort(list, all, sizeof *list, compare);
         if (page_of(list[0]) == 0)
                 return RQ_ECORRUPT;
@@ -91,55 +56,44 @@ rq_err wal_newest_find(const files_io *io, int wal_fd, const wal_extent *extent,
 uint32_t wal_newest_page(const wal_newest *n, uint32_t i) { return page_of(n->frames[i]); }
 uint32_t wal_newest_frame(const wal_newest *n, uint32_t i) { return frame_of(n->frames[i]); }
 
-rq_err wal_newest_read(const wal_newest *n, uint32_t i, const files_io *io, int wal_fd, const wal_extent *extent,
-                       uint8_t *ret_page) {
-        const page_frame pf = n->frames[i];
-        size_t size;
-        rq_err r = files_io_read_at(io, wal_fd, ret_page, extent->page_size,
-                                    frame_offset(extent, frame_of(pf)) + WAL_FRAME_HEADER_BYTES, &size);
-        if (r < 0)
-                return r;
-        if (size < extent->page_size)
-                return RQ_ECORRUPT;
-        if (page_of(pf) == 1)
+rq_err wal_newest_read(const wal_newest *n, uint32_t i, const live_files *files, uint8_t *ret_page) {
+        const page_place at = live_files_place(files, wal_newest_page(n, i), wal_newest_frame(n, i));
+        const rq_err r = live_files_read(files, &at, ret_page);
+        if (r >= 0 && at.page == 1)
                 database_page1_seal(ret_page);
-        return RQ_OK;
+        return r;
 }
 
-rq_err wal_copy_fit(const files_io *io, int database_fd, uint64_t bytes) {
-        struct stat st;
-        if (fstat(database_fd, &st) < 0)
-                return files_io_error(errno);
-        if ((uint64_t) st.st_size == bytes)
-                return RQ_OK;
-        return io->truncate(io->context, database_fd, (off_t) bytes) < 0 ? files_io_error(errno) : RQ_OK;
+rq_err wal_newest_verify(const wal_newest *n, const live_files *files, const write_pace *pace) {
+        RQ_CLEANUP(rq_freep) uint8_t *page = malloc(files->page_size);
+        pace_state paced = {0};
+        rq_err r = page == NULL ? RQ_ENOMEM : RQ_OK;
+        for (uint32_t i = 0; r >= 0 && i < n->count; i++) {
+                r = wal_newest_read(n, i, files, page);
+                pace_read(pace, &paced);
+        }
+        return r;
 }
 
-rq_err wal_copy(const files_io *io, int wal_fd, int database_fd, const wal_extent *extent, uint32_t from) {
-        RQ_CLEANUP(wal_newest_done) wal_newest newest = {0};
-        rq_err r = wal_newest_find(io, wal_fd, extent, from, NULL, &newest);
-        return r < 0 ? r : wal_copy_beside(io, wal_fd, database_fd, extent, &newest, NULL, NULL);
-}
-
-rq_err wal_copy_beside(const files_io *io, int wal_fd, int database_fd, const wal_extent *extent,
-                       const wal_newest *newest, struct image_set *images, const struct write_pace *pace) {
-        const uint32_t page_size = extent->page_size;
+rq_err wal_copy(const live_files *files, const wal_newest *newest, image_set *images, const write_pace *pace) {
+        const uint32_t page_size = files->page_size;
         RQ_CLEANUP(rq_freep) uint8_t *page = malloc(page_size);
         pace_state written = {0};
         if (page == NULL)
                 return RQ_ENOMEM;
         for (uint32_t i = 0; i < newest->count; i++) {
                 const uint32_t number = wal_newest_page(newest, i);
-                const uint64_t offset = (uint64_t) (number - 1) * page_size;
-                rq_err r = wal_newest_read(newest, i, io, wal_fd, extent, page);
+                rq_err r = wal_newest_read(newest, i, files, page);
                 if (r < 0)
                         return r;
-                image_set_save(images, number, page_size);
-                r = files_io_write_at(io, database_fd, page, page_size, offset);
+                image_set_save(images, number);
+                r = live_files_write(files, number, page,
+                                     frame_sums_get(files->frames, wal_newest_frame(newest, i)).sum);
                 if (r < 0)
                         return r;
-                pace_wrote(pace, &written, io, database_fd, offset, page_size);
+                pace_wrote(pace, &written, files->io, files->database_fd, (uint64_t) (number - 1) * page_size,
+                           page_size);
         }
-        image_set_cut(images, (uint64_t) newest->pages * page_size);
-        return wal_copy_fit(io, database_fd, (uint64_t) newest->pages * page_size);
+        image_set_cut(images, newest->pages);
+        return live_files_resize(files, newest->pages);
 }

@@ -6,8 +6,7 @@
 #define RQ_STORE_WAL_COPY_H
 
 #include "base/err.h"
-#include "disk/files_io.h"
-#include "disk/wal_check.h"
+#include "disk/live_files.h"
 
 /* The newest frame of each page among some frames of a WAL, ascending by page. */
 typedef struct wal_newest {
@@ -16,33 +15,27 @@ typedef struct wal_newest {
         uint32_t pages;   /* the size of the database after the last frame; all pages are within it */
 } wal_newest;
 
-/* Looks at the frames of the extent behind `from`. The extent's last frame must be a commit.
- * Errors: RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT (these frames aren't there). */
-struct write_pace;
-rq_err wal_newest_find(const files_io *io, int wal_fd, const wal_extent *extent, uint32_t from,
-                       const struct write_pace *pace, wal_newest *ret_newest);
+/* Lists the frames after `from`, up to `last`, which must be a commit.
+ * Errors: RQ_ENOMEM, RQ_ECORRUPT (these frames were never written). */
+rq_err wal_newest_find(frame_sums *frames, uint32_t from, uint32_t last, wal_newest *ret_newest);
 void wal_newest_done(wal_newest *n);
 
-/* The page's number, its frame, and its content as the database file is to have it. i < count. Errors: as above. */
+/* The page's number, its frame, and its content as the database file is to have it. i < count.
+ * Errors: those of live_files_read(). */
 uint32_t wal_newest_page(const wal_newest *n, uint32_t i);
 uint32_t wal_newest_frame(const wal_newest *n, uint32_t i);
-rq_err wal_newest_read(const wal_newest *n, uint32_t i, const files_io *io, int wal_fd, const wal_extent *extent,
-                       uint8_t *ret_page);
+rq_err wal_newest_read(const wal_newest *n, uint32_t i, const live_files *files, uint8_t *ret_page);
 
-/* Makes the file what it is as of the extent's last frame, which is a commit. Copies the last
- * version of each page among the frames behind `from`, and sets the file's size. The frames up to
- * `from` are in the file already. Syncs nothing. May be repeated.
- * Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT (these frames aren't there). */
-rq_err wal_copy(const files_io *io, int wal_fd, int database_fd, const wal_extent *extent, uint32_t from);
+/* Reads all of these pages. Errors: as above. */
+struct write_pace;
+rq_err wal_newest_verify(const wal_newest *n, const live_files *files, const struct write_pace *pace);
 
-/* The same with frames that were found before, and beside images, which are told of each page before it is
- * overwritten, and of the file's new size before it is cut. */
+/* Copies the pages, and sets the file's size: pages that were freed before they were ever written are in no frame.
+ * The images are told of each page before it is overwritten, and of the new size before the file is cut. images and
+ * pace may be NULL. Syncs nothing. May be repeated.
+ * Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT (a frame is damaged). */
 struct image_set;
-rq_err wal_copy_beside(const files_io *io, int wal_fd, int database_fd, const wal_extent *extent,
-                       const wal_newest *newest, struct image_set *images, const struct write_pace *pace);
-
-/* Sets the size of the database file. Pages that were freed before they were ever written are in no frame, but the
- * header of page 1 counts them. */
-rq_err wal_copy_fit(const files_io *io, int database_fd, uint64_t bytes);
+rq_err wal_copy(const live_files *files, const wal_newest *newest, struct image_set *images,
+                const struct write_pace *pace);
 
 #endif

@@ -12,20 +12,17 @@ enum {
         HEADER_SUM_AT  = 24,
         FRAME_SALTS_AT = 8,  /* in a frame's header */
         FRAME_SUM_AT   = 16,
-        PAGE_BYTES_MIN = 512,
-        PAGE_BYTES_MAX = 65536,
 };
 
 typedef struct wal_file {
-        const files_io *io;
-        int fd;
+        const live_files *files;
         uint8_t header[WAL_HEADER_BYTES];
         size_t frame_bytes;
 } wal_file;
 
 static rq_err read_all(const wal_file *w, void *data, size_t size, uint64_t offset) {
         size_t done;
-        rq_err r = files_io_read_at(w->io, w->fd, data, size, offset, &done);
+        rq_err r = files_io_read_at(w->files->io, w->files->wal_fd, data, size, offset, &done);
         return r < 0 ? r : done < size ? RQ_ECORRUPT : RQ_OK;
 }
 
@@ -34,7 +31,7 @@ static rq_err open_wal(wal_file *w) {
         if (r < 0)
                 return r;
         uint32_t page = wal_get_be32(w->header + PAGE_SIZE_AT);
-        if ((wal_get_be32(w->header) & ~1u) != WAL_MAGIC || page < PAGE_BYTES_MIN || page > PAGE_BYTES_MAX)
+        if ((wal_get_be32(w->header) & ~1u) != WAL_MAGIC || page != w->files->page_size)
                 return RQ_ECORRUPT;
         w->frame_bytes = WAL_FRAME_HEADER_BYTES + page;
         return RQ_OK;
@@ -69,6 +66,11 @@ static rq_err first_unsealed(const wal_file *w, uint64_t last, uint64_t *ret_fir
         return RQ_OK;
 }
 
+static rq_err read_frame(const wal_file *w, uint32_t frame, uint8_t *ret_frame) {
+        const rq_err r = read_all(w, ret_frame, w->frame_bytes, offset_of(w, frame));
+        return r < 0 ? r : live_files_verify_frame(w->files, frame, ret_frame);
+}
+
 /* Writes salts and checksums into the frames from first to last. ret_sum: on entry the checksum of
  * the frame before them, then that of the last one. */
 static rq_err seal(const wal_file *w, uint64_t first, uint64_t last, uint8_t ret_sum[static WAL_SUM_BYTES]) {
@@ -78,14 +80,14 @@ static rq_err seal(const wal_file *w, uint64_t first, uint64_t last, uint8_t ret
                         .big = wal_get_be32(w->header) & 1 };
         rq_err r = frame == NULL ? RQ_ENOMEM : RQ_OK;
         for (uint64_t i = first; r >= 0 && i <= last; i++) {
-                r = read_all(w, frame, w->frame_bytes, offset_of(w, i));
+                r = read_frame(w, (uint32_t) i, frame);
                 if (r < 0)
                         break;
                 wal_sum_add(&sum, frame, FRAME_SALTS_AT);
                 wal_sum_add(&sum, frame + WAL_FRAME_HEADER_BYTES, w->frame_bytes - WAL_FRAME_HEADER_BYTES);
                 memcpy(frame + FRAME_SALTS_AT, w->header + SALTS_AT, WAL_SALTS_BYTES);
                 wal_sum_store(&sum, frame + FRAME_SUM_AT);
-                r = files_io_write_at(w->io, w->fd, frame, WAL_FRAME_HEADER_BYTES, offset_of(w, i));
+                r = files_io_write_at(w->files->io, w->files->wal_fd, frame, WAL_FRAME_HEADER_BYTES, offset_of(w, i));
         }
         wal_sum_store(&sum, ret_sum);
         return r;
@@ -98,9 +100,9 @@ void wal_seal_wrote(wal_seal *s, size_t size, uint64_t offset) {
 
 bool wal_seal_asked(size_t size, uint64_t offset) { return size == WAL_SUM_BYTES && offset > WAL_HEADER_BYTES; }
 
-rq_err wal_seal_sum(const wal_seal *s, const files_io *io, int fd, uint64_t offset,
+rq_err wal_seal_sum(const wal_seal *s, const live_files *files, uint64_t offset,
                     uint8_t ret_sum[static WAL_SUM_BYTES]) {
-        wal_file w = { .io = io, .fd = fd };
+        wal_file w = { .files = files };
         rq_err r = open_wal(&w);
         if (r < 0)
                 return r;

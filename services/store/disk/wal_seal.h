@@ -22,7 +22,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "disk/files_io.h"
+#include "disk/live_files.h"
 
 enum { WAL_SUM_BYTES = 8 };
 
@@ -37,8 +37,8 @@ void wal_seal_wrote(wal_seal *s, size_t size, uint64_t offset);
 bool wal_seal_asked(size_t size, uint64_t offset);
 
 /* To be called instead of that read. Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT (offset
- * isn't in a frame of this WAL). */
-rq_err wal_seal_sum(const wal_seal *s, const files_io *io, int fd, uint64_t offset,
+ * isn't in a frame of this WAL, or a frame is damaged). */
+rq_err wal_seal_sum(const wal_seal *s, const live_files *files, uint64_t offset,
                     uint8_t ret_sum[static WAL_SUM_BYTES]);
 
 #endif

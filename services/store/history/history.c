@@ -603,13 +603,12 @@ static bool go_on(history *h, const recovery *found) {
         return true;
 }
 
-rq_err history_open(const files_io *io, int store_fd, const recovery *found, wal_index *index,
+rq_err history_open(const live_files *files, int store_fd, const recovery *found, wal_index *index,
                     const history_limits *limits, history **ret_history) {
         history *h = calloc(1, sizeof *h);
         if (h == NULL)
                 return RQ_ENOMEM;
-        h->files = (live_files) { .io = io, .database_fd = found->database_fd, .wal_fd = found->wal_fd,
-                                  .page_size = found->state.database.page_size };
+        h->files = *files;
         h->store_fd = store_fd;
         h->index = index;
         h->disk_id = found->state.disk_id;

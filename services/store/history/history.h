@@ -22,7 +22,7 @@ typedef struct history_limits {
 
 /* Goes on with what the folder has, if that ends where the database stands; else deletes it. All is borrowed until
  * history_free(), but for found and limits. Errors: RQ_ENOMEM. */
-rq_err history_open(const files_io *io, int store_fd, const recovery *found, wal_index *index,
+rq_err history_open(const live_files *files, int store_fd, const recovery *found, wal_index *index,
                     const history_limits *limits, history **ret_history);
 history *history_free(history *h); /* no past may be open */
 

@@ -30,21 +30,6 @@ static const uint8_t magic[8] = "RQHISTO";
 
 /* --- pages and frames ------------------------------------------------------------------------ */
 
-rq_err live_page_read(const live_files *from, uint32_t page, uint32_t frame, uint8_t *ret_page) {
-        const uint64_t size = from->page_size;
-        const uint64_t offset = frame == 0 ? (page - 1) * size
-                                           : WAL_HEADER_BYTES + frame * (WAL_FRAME_HEADER_BYTES + size) - size;
-        size_t there;
-        const rq_err r = files_io_read_at(from->io, frame == 0 ? from->database_fd : from->wal_fd, ret_page,
-                                          from->page_size, offset, &there);
-        if (r < 0 || (frame > 0 && there < size))
-                return r < 0 ? r : RQ_ECORRUPT;
-        memset(ret_page + there, 0, from->page_size - there);
-        if (page == 1)
-                database_page1_seal(ret_page);
-        return RQ_OK;
-}
-
 static uint32_t page_of(uint64_t listed) { return (uint32_t) (listed >> 32); }
 static uint32_t frame_of(uint64_t listed) { return (uint32_t) listed; }
 
@@ -190,9 +175,12 @@ static rq_err add(writer *w, size_t size) {
 static rq_err put_old(writer *w, const fate *f) {
         const uint32_t page_size = w->from->files.page_size;
         uint8_t *p = w->out + w->size;
-        const rq_err r = live_page_read(&w->from->files, f->page, f->old_frame, p);
+        const page_place at = live_files_place(&w->from->files, f->page, f->old_frame);
+        const rq_err r = live_files_read(&w->from->files, &at, p);
         if (r < 0)
                 return r;
+        if (f->page == 1)
+                database_page1_seal(p);
         rq_put_u32(p + page_size, rq_crc32c(f->page, p, page_size));
         return add(w, page_size + PIECE_CRC_BYTES);
 }
@@ -207,9 +195,16 @@ static rq_err read_run(const live_files *from, const fate *f, uint32_t *low, uin
         const uint32_t first = frame_of(f->frames[*low]);
         const size_t size = (last - first + 1) * frame_bytes;
         size_t there;
-        const rq_err r = files_io_read_at(from->io, from->wal_fd, ret_run, size,
-                                          WAL_HEADER_BYTES + (uint64_t) (first - 1) * frame_bytes, &there);
-        return r < 0 ? r : there < size ? RQ_ECORRUPT : RQ_OK;
+        const bool is_read = files_io_read_at(from->io, from->wal_fd, ret_run, size,
+                                              WAL_HEADER_BYTES + (uint64_t) (first - 1) * frame_bytes, &there) >= 0 &&
+                             there == size;
+        rq_err r = RQ_OK;
+        for (uint32_t i = *low; r >= 0 && i < f->count && frame_of(f->frames[i]) <= last; i++) {
+                const page_place at = live_files_place(from, f->page, frame_of(f->frames[i]));
+                uint8_t *page = ret_run + (at.frame - first) * frame_bytes + WAL_FRAME_HEADER_BYTES;
+                r = is_read ? live_files_verify(from, &at, page) : live_files_read(from, &at, page);
+        }
+        return r;
 }
 
 static rq_err put_steps(writer *w, const fate *f, uint32_t *ret_bytes) {

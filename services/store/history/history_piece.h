@@ -7,7 +7,7 @@
 
 #include "base/rng.h"
 #include "disk/compressed_file.h"
-#include "disk/files_io.h"
+#include "disk/live_files.h"
 #include "disk/pace.h"
 #include "disk/wal_check.h"
 
@@ -28,17 +28,6 @@ typedef struct piece_head {
         uint32_t page_count, commit_count, pages_crc, commits_crc; /* of its two lists */
         history_commit first, last;    /* the database before the checkpoint, and behind it */
 } piece_head;
-
-/* The files that the newest versions of pages are in. Borrowed. */
-typedef struct live_files {
-        const files_io *io;
-        int database_fd, wal_fd;
-        uint32_t page_size;
-} live_files;
-
-/* Reads a page as the database file has it, or is to have it. frame 0: from that file, and zeros behind its end.
- * Errors: RQ_EIO, RQ_ECORRUPT. */
-rq_err live_page_read(const live_files *from, uint32_t page, uint32_t frame, uint8_t *ret_page);
 
 /* Frames of the WAL, each with its page in the upper half, in ascending order. */
 typedef struct frame_list {

@@ -217,12 +217,23 @@ static rq_err step_back(past *p, uint32_t page) {
         return good ? RQ_OK : RQ_ECORRUPT;
 }
 
-static rq_err read_page(past *p, uint32_t page) {
+static rq_err read_old(past *p, uint32_t page) {
         piece_place at;
-        if (p->old[page] == 0)
-                return live_page_read(files_of(p), page, frame_list_newest(&p->tip.frames, page), p->page);
         const rq_err r = reach(p, p->old[page], &at);
         return r < 0 ? r : piece_read_part(&at, page, past_page_size(p), p->page);
+}
+
+/* RQ_EAGAIN: the files have changed meanwhile. */
+static rq_err read_live(past *p, uint32_t page) {
+        const page_place at = live_files_place(files_of(p), page, frame_list_newest(&p->tip.frames, page));
+        const rq_err r = live_files_try_read(files_of(p), &at, p->page);
+        if (is_behind(p))
+                return RQ_EAGAIN;
+        if (r == RQ_ECORRUPT)
+                live_files_report(files_of(p), &at);
+        if (page == 1)
+                database_page1_seal(p->page);
+        return r;
 }
 
 rq_err past_read(past *p, uint32_t page, const uint8_t **ret_page) {
@@ -232,8 +243,8 @@ rq_err past_read(past *p, uint32_t page, const uint8_t **ret_page) {
                 r = past_check(p);
                 if (r < 0)
                         return r;
-                r = read_page(p, page);
-        } while (p->old[page] == 0 && is_behind(p)); /* what a piece has never changes */
+                r = p->old[page] != 0 ? read_old(p, page) : read_live(p, page);
+        } while (r == RQ_EAGAIN);
         if (r >= 0)
                 r = step_back(p, page);
         *ret_page = p->page;

@@ -7,7 +7,6 @@
 #include "base/cleanup.h"
 #include "disk/catalog_file.h"
 #include "disk/free_room.h"
-#include "disk/intent.h"
 #include "disk/state_file.h"
 #include "disk/swap.h"
 #include "execute/kept_answers.h"
@@ -40,11 +39,7 @@ static rq_err fill(const fork_copy *copy, const char *directory, int fd) {
         rq_err r = copy_content(copy, directory, fd);
         if (r >= 0)
                 r = swap_prepare(io, fd, &state.database, &problem);
-        if (r >= 0)
-                r = intent_create(io, fd);
-        if (r >= 0 && io->rename(io->context, fd, SWAP_FILE_NAME, DATABASE_FILE_NAME) < 0)
-                r = files_io_error(errno);
-        return r < 0 ? r : state_file_write(io, fd, &state);
+        return r < 0 ? r : swap_into_empty(io, fd, &state);
 }
 
 rq_err fork_copy_run(const fork_copy *copy) {

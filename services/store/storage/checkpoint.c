@@ -78,8 +78,13 @@ static rq_err lost(checkpoint *c, rq_err r) {
         return r;
 }
 
+/* After these errors the checkpoint is tried again. Damage stops only this database. */
+static rq_err judge(checkpoint *c, rq_err r) {
+        return r >= 0 || r == RQ_ENOSPC || r == RQ_ENOMEM || r == RQ_ECORRUPT ? r : lost(c, r);
+}
+
 static rq_err sync_file(checkpoint *c, int fd) {
-        const files_io *io = c->setup.io;
+        const files_io *io = c->setup.files.io;
         return io->sync(io->context, fd) < 0 ? lost(c, files_io_error(errno)) : RQ_OK;
 }
 
@@ -122,20 +127,25 @@ static bool may_keep_pages(const checkpoint *c, const wal_newest *newest) {
 static rq_err promise(checkpoint *c, const wal_newest *newest, const write_pace *pace) {
         const checkpoint_setup *s = &c->setup;
         intent *in = &c->task.intent;
+        const files_io *io = s->files.io;
         rq_err r = RQ_ENOSPC;
         in->kind = INTENT_CHECKPOINT;
         if (may_keep_pages(c, newest))
-                r = intent_pages_write(s->io, s->intent_fd, s->wal_fd, newest, pace, in);
-        /* The kernel drops what it has failed to write, and reads then get what the disk had before. No sync of the WAL
-         * tells that here. */
-        if (r >= 0 && s->io->written_out != NULL && s->io->written_out(s->io->context, s->wal_fd) < 0)
+                r = intent_pages_write(&s->files, s->intent_fd, newest, pace, in);
+        /* No intent may name a damaged frame: a start can then still drop the WAL, and replay the log. */
+        const bool needs_wal = r == RQ_ENOSPC;
+        if (needs_wal)
+                r = wal_newest_verify(newest, &s->files, pace);
+        if (r >= 0 && needs_wal)
+                r = sync_file(c, s->files.wal_fd);
+        /* The kernel drops what it has failed to write, and reads then get what the disk had before. */
+        else if ((r >= 0 || r == RQ_ECORRUPT) && io->written_out != NULL &&
+                 io->written_out(io->context, s->files.wal_fd) < 0)
                 r = RQ_EIO;
-        if (r == RQ_ENOSPC)
-                r = sync_file(c, s->wal_fd);
         if (r >= 0)
-                r = intent_write(s->io, s->intent_fd, in);
+                r = intent_write(io, s->intent_fd, in);
         c->task.promised = r >= 0;
-        return r >= 0 || r == RQ_ENOSPC || r == RQ_ENOMEM ? r : lost(c, r);
+        return judge(c, r);
 }
 
 static rq_err move_frames(checkpoint *c) {
@@ -143,7 +153,7 @@ static rq_err move_frames(checkpoint *c) {
         const wal_extent *extent = &c->task.intent.extent;
         const write_pace pace = { .hurry = &c->hurry };
         RQ_CLEANUP(wal_newest_done) wal_newest newest = {0};
-        rq_err r = wal_newest_find(s->io, s->wal_fd, extent, c->task.from, &pace, &newest);
+        rq_err r = wal_newest_find(s->files.frames, c->task.from, extent->frames, &newest);
         if (r < 0)
                 return r == RQ_ENOMEM ? r : lost(c, r);
         if (!c->task.promised) {
@@ -155,10 +165,10 @@ static rq_err move_frames(checkpoint *c) {
         if (r < 0)
                 return r;
         image_set_begin(s->images);
-        r = wal_copy_beside(s->io, s->wal_fd, s->database_fd, extent, &newest, s->images, &pace);
+        r = wal_copy(&s->files, &newest, s->images, &pace);
         if (r < 0)
-                return r == RQ_ENOSPC || r == RQ_ENOMEM ? r : lost(c, r);
-        r = sync_file(c, s->database_fd);
+                return judge(c, r);
+        r = sync_file(c, s->files.database_fd);
         if (r >= 0)
                 pin_set_copied(s->pins, extent);
         return r;
@@ -171,6 +181,17 @@ static rq_err sync_beside(checkpoint *c, uint64_t index) {
         return r == RQ_OK || r == RQ_ENOSPC || r == RQ_ENOMEM ? r : lost(c, r);
 }
 
+/* Page 1 is verified, or *state* would confirm a damaged header. */
+static rq_err describe_file(checkpoint *c, state_file *state) {
+        const live_files *files = &c->setup.files;
+        const page_place first = live_files_place(files, 1, 0);
+        RQ_CLEANUP(rq_freep) uint8_t *page = malloc(files->page_size);
+        rq_err r = page == NULL ? RQ_ENOMEM : live_files_read(files, &first, page);
+        if (r >= 0)
+                r = database_file_facts(files->io, files->database_fd, &state->database);
+        return r < 0 ? r : judge(c, page_sums_save(files->sums, &state->sums));
+}
+
 static rq_err run_task(checkpoint *c, state_file *state) {
         const checkpoint_setup *s = &c->setup;
         const intent *in = &c->task.intent;
@@ -179,15 +200,15 @@ static rq_err run_task(checkpoint *c, state_file *state) {
                 r = move_frames(c);
         if (r < 0)
                 return r;
-        r = database_file_facts(s->io, s->database_fd, &state->database);
+        r = describe_file(c, state);
         if (r < 0)
                 return r;
         state->position = in->position;
         state->generation = in->generation;
-        r = state_file_write(s->io, s->folder_fd, state);
+        r = state_file_write(s->files.io, s->folder_fd, state);
         if (r == RQ_OK)
                 image_set_end(s->images, state);
-        return r == RQ_OK || r == RQ_ENOSPC || r == RQ_ENOMEM ? r : lost(c, r);
+        return judge(c, r);
 }
 
 /* Runs the posted checkpoint. Freeing the old pages of readers that have ended may take long, so this task does that,
@@ -366,7 +387,7 @@ static rq_err advance(checkpoint *c, const store_state *state, bool force) {
                 c->closing = must_close(c, &at);
         } else {
                 if (c->told < 0)
-                        post(c); /* it failed for lack of space, and is tried again */
+                        post(c); /* it met a full disk or damage, and is tried again */
                 else if (want(c, &at, state, force))
                         begin(c, &at, state);
                 else
@@ -410,7 +431,8 @@ rq_err checkpoint_step(checkpoint *c, const store_state *state, bool force) {
 
 /* The next start replaces the database. What the WAL holds then is of no use, so nothing may be
  * moved any more. */
-rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts, bool keeps_past) {
+rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts, uint64_t sums_id,
+                       bool keeps_past) {
         state_file done;
         rq_err r = RQ_OK;
         if (checkpoint_broken(c))
@@ -430,11 +452,12 @@ rq_err checkpoint_swap(checkpoint *c, const store_state *position, const databas
                 .position = *position,
                 .extent = { .page_size = facts->page_size },
                 .facts = *facts,
+                .sums_id = sums_id,
         };
         atomic_store(&c->hurry, true);
         if (keeps_past)
                 history_save(c->setup.history, &in, &(write_pace) { .hurry = &c->hurry });
-        r = intent_write(c->setup.io, c->setup.intent_fd, &in);
+        r = intent_write(c->setup.files.io, c->setup.intent_fd, &in);
         if (r == RQ_ENOSPC)
                 history_not_replaced(c->setup.history);
         if (r < 0)
@@ -447,7 +470,7 @@ rq_err checkpoint_swap(checkpoint *c, const store_state *position, const databas
 /* A killed process may have renamed *state* without a sync, and the intent would count again after a power cut. */
 bool checkpoint_drop_pages(checkpoint *c) {
         const checkpoint_setup *s = &c->setup;
-        const files_io *io = s->io;
+        const files_io *io = s->files.io;
         return !c->posted && !checkpoint_broken(c) && c->generation == s->state.generation &&
                io->sync_folder(io->context, s->folder_fd) == 0 &&
                io->truncate(io->context, s->intent_fd, INTENT_SLOTS * INTENT_SLOT_BYTES) == 0;

@@ -4,7 +4,7 @@
  *   keep for the history what is going to be overwritten
  *   -> write and sync the pages beside the intent, or sync the WAL if they are too many
  *   -> write and sync intent -> save the pages that readers of older states still need (pin.h)
- *   -> copy the intent's frames -> sync database -> write *state* durably
+ *   -> copy the intent's frames -> sync database -> save the sums (page_sums.h) -> write *state* durably
  *
  * Only then, between two batches, is SQLite told that these frames are in the file. It doesn't
  * begin the WAL anew until it knows (hazards 13, 14).
@@ -20,8 +20,8 @@
 
 #include "base/err.h"
 #include "core/store_state.h"
-#include "disk/files_io.h"
 #include "disk/intent.h"
+#include "disk/live_files.h"
 #include "disk/pin.h"
 #include "disk/runtime_record.h"
 #include "disk/state_file.h"
@@ -42,8 +42,8 @@ typedef struct checkpoint_limits {
 /* Everything is borrowed until checkpoint_free; record may be NULL. */
 typedef struct checkpoint_setup {
         checkpoint_limits limits;
-        const files_io *io;
-        int folder_fd, database_fd, wal_fd, intent_fd;
+        live_files files;
+        int folder_fd, intent_fd;
         const char *database_path; /* for messages */
         wal_index *index;
         pin_set *pins;
@@ -63,7 +63,7 @@ rq_err checkpoint_new(const checkpoint_setup *setup, checkpoint **ret_checkpoint
 checkpoint *checkpoint_free(checkpoint *c);
 
 /* Does what files_checkpoint() says. The runtime record must already say what state says. Writer.
- * Errors: RQ_EAGAIN (only with force: readers hold it up), RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
+ * Errors: RQ_EAGAIN (only with force: readers hold it up), RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT. */
 rq_err checkpoint_step(checkpoint *c, const store_state *state, bool force);
 
 /* When checkpoint_step() must be called again at the latest, if state doesn't change; UINT32_MAX:
@@ -82,7 +82,8 @@ void checkpoint_soon(checkpoint *c);
  * position. Waits for a checkpoint that is under way. No other one begins after it. keeps_past: the
  * history saves the old database first. Writer.
  * Errors: RQ_EAGAIN (readers hold that checkpoint up), RQ_ENOSPC, RQ_EIO. */
-rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts, bool keeps_past);
+rq_err checkpoint_swap(checkpoint *c, const store_state *position, const database_facts *facts, uint64_t sums_id,
+                       bool keeps_past);
 
 /* Gives up the pages that finished checkpoints have left in *intent*. False: a checkpoint isn't finished, or the disk
  * fails. Writer. */

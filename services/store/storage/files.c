@@ -18,6 +18,7 @@
 #include "disk/free_room.h"
 #include "disk/image.h"
 #include "disk/page_notes.h"
+#include "disk/page_scan.h"
 #include "disk/recover.h"
 #include "disk/runtime_record.h"
 #include "disk/swap.h"
@@ -49,6 +50,7 @@ struct files {
         runtime_record *record;
         recovery found;
         damage_record damage;
+        live_files live;
         vfs *vfs;
         history *history;
         compressor *compressor;
@@ -109,9 +111,9 @@ static rq_err compress_history(void *h, uint64_t before_us, const compress_contr
 
 static rq_err open_checkpoint(files *f, const files_options *options, int folder_fd) {
         const history_limits kept = { .time_us = options->history_us, .bytes_max = options->history_bytes_max };
-        rq_err r = image_set_new(f->io, folder_fd, f->found.database_fd, &f->found.state, &f->images);
+        rq_err r = image_set_new(&f->live, folder_fd, &f->found.state, &f->images);
         if (r >= 0)
-                r = history_open(f->io, folder_fd, &f->found, vfs_wal_index(f->vfs), &kept, &f->history);
+                r = history_open(&f->live, folder_fd, &f->found, vfs_wal_index(f->vfs), &kept, &f->history);
         if (r >= 0)
                 r = compressor_new(options->compressor_pool, &f->compressor);
         if (r < 0)
@@ -119,10 +121,8 @@ static rq_err open_checkpoint(files *f, const files_options *options, int folder
         compressor_set(f->compressor, COMPRESSOR_HISTORY, compress_history, f->history);
         checkpoint_setup setup = {
                 .limits = limits_of(options),
-                .io = f->io,
+                .files = f->live,
                 .folder_fd = folder_fd,
-                .database_fd = f->found.database_fd,
-                .wal_fd = f->found.wal_fd,
                 .intent_fd = f->found.intent_fd,
                 .database_path = f->database_path,
                 .index = vfs_wal_index(f->vfs),
@@ -152,7 +152,7 @@ static rq_err connect_writer(const files *f, sqlite3 **ret_db) {
         if (r >= 0)
                 r = connection_error(sqlite3_exec(db, "PRAGMA schema_version", NULL, NULL, NULL));
         if (r < 0)
-                return r;
+                return vfs_failed(f->vfs, false) == VFS_DAMAGED ? RQ_ECORRUPT : r;
         *ret_db = RQ_TAKE(db, NULL);
         return RQ_OK;
 }
@@ -203,14 +203,17 @@ static rq_err open_parts(files *f, const files_options *options, int folder_fd, 
         rq_err r = recover(f->io, folder_fd, folder_path, f->record, &settings, &f->found, problem);
         if (r < 0)
                 return r;
-        r = vfs_new(f->io, folder_fd, f->found.database_fd, f->found.wal_fd, f->found.state.database.page_size,
-                    &f->vfs);
+        page_sums_limit_recent(f->found.sums, options->recent_sums_max ?: SUMS_RECENT_MAX);
+        f->live = recovery_files(&f->found, f->io, &f->damage);
+        r = vfs_new(f->io, folder_fd, &f->live, &f->vfs);
         if (r == RQ_OK)
                 r = open_checkpoint(f, options, folder_fd);
         if (r == RQ_OK)
                 r = open_database(f);
         if (r < 0) {
-                (void) rq_buf_printf(problem, "%s: cannot be opened: %s", f->database_path, rq_err_text(r));
+                char damage[DAMAGE_TEXT_BYTES];
+                (void) rq_buf_printf(problem, "%s: cannot be opened: %s", f->database_path,
+                                     damage_get(&f->damage, damage) != DAMAGE_NONE ? damage : rq_err_text(r));
                 return r;
         }
         atomic_store(&f->database_bytes, f->found.state.database.bytes);
@@ -321,6 +324,20 @@ files *files_free(files *f) {
 
 damage_record *files_damage(files *f) { return &f->damage; }
 
+bool files_lack_sums(const files *f) { return page_sums_first_missing(f->found.sums) != 0; }
+
+rq_err files_verify_pages(files *f, uint32_t first_page, uint32_t count, uint32_t *ret_next) {
+        page_scan scan = { .adds_sums = true, .next = first_page };
+        rq_assert(first_page >= 1);
+        const rq_err r = page_scan_run(&scan, &f->live, f->folder_fd, count);
+        if (r < 0)
+                return r;
+        if (scan.missing_count > 0 && !files_lack_sums(f))
+                rq_log_info("Added the missing page checksums of %s", f->database_path);
+        *ret_next = scan.next;
+        return RQ_OK;
+}
+
 /* Connections */
 
 rq_err files_open_writer(files *f, sqlite3 **ret_db) {
@@ -392,6 +409,8 @@ rq_err files_failure(files *f, bool clear) {
                                            : (sqlite3_errcode(f->writer) & 0xff) == SQLITE_NOMEM;
         if (clear)
                 f->memory_failures = memory;
+        if (storage == VFS_DAMAGED)
+                return RQ_ECORRUPT;
         if (storage == VFS_IO)
                 return RQ_EIO;
         if (storage == VFS_FULL)
@@ -460,6 +479,7 @@ bool files_are_restored(const files *f) {
 
 static rq_err swap(files *f, const store_state *position, uint64_t above, bool keeps_past, rq_buf *ret_problem) {
         database_facts facts;
+        uint64_t sums_id = 0;
         /* This includes entries that only a checkpoint knows of. */
         const uint64_t on_disk = checkpoint_state(f->checkpoint)->position.index;
         if (above != FILES_SWAP_ANY && position->index <= (above > on_disk ? above : on_disk)) {
@@ -474,7 +494,9 @@ static rq_err swap(files *f, const store_state *position, uint64_t above, bool k
         rq_err r = swap_prepare(f->io, f->folder_fd, &facts, ret_problem);
         if (r < 0)
                 return r;
-        r = checkpoint_swap(f->checkpoint, position, &facts, keeps_past);
+        r = swap_write_sums(f->io, f->folder_fd, &facts, &sums_id);
+        if (r >= 0)
+                r = checkpoint_swap(f->checkpoint, position, &facts, sums_id, keeps_past);
         if (r < 0)
                 (void) rq_buf_printf(ret_problem, SWAP_FILE_NAME ": cannot become the database: %s", rq_err_text(r));
         else

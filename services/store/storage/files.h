@@ -27,6 +27,7 @@ typedef struct files_options {
         uint64_t checkpoint_entries;     /* or after so many entries; 0: 8192 */
         uint32_t checkpoint_interval_ms; /* or after that time; 0: 10 s */
         uint32_t intent_pages_max;       /* a checkpoint of more pages needs the WAL if it is cut off; 0: what fits */
+        uint32_t recent_sums_max;        /* *sums* is synced when more pages have changed; 0: SUMS_RECENT_MAX */
         uint64_t wal_bytes_max;          /* the writer waits so that the WAL restarts below this; 0: 64 MiB */
         uint32_t closing_wait_ms;        /* but no longer than this if readers hold that up; 0: 50 ms */
         uint32_t writer_cache_pages;     /* more changed pages go to the WAL before COMMIT; 0: as many as 16 MiB hold */
@@ -50,8 +51,8 @@ void files_prepare_process(void);
  * for the operator, with file and offset. folder_fd must stay open until files_free(). run_dir_fd
  * may be -1; a crash then costs the WAL.
  * Errors: RQ_ECONFIG (created with another foreign_keys), RQ_EDIVERGED (file, state and WAL don't
- * fit one another; nothing was changed or deleted), RQ_ECORRUPT, RQ_EVERSION, RQ_EBUSY (another
- * program has the database open), RQ_EIO, RQ_ENOSPC, RQ_ENOMEM. */
+ * fit one another; nothing was changed or deleted), RQ_ECORRUPT (also for a damaged page 1 or schema),
+ * RQ_EVERSION, RQ_EBUSY (another program has the database open), RQ_EIO, RQ_ENOSPC, RQ_ENOMEM. */
 rq_err files_open(int folder_fd, const char *folder_path, int run_dir_fd,
                   files **ret_files, store_state *ret_state, rq_buf *ret_problem);
 
@@ -102,8 +103,8 @@ bool files_are_restored(const files *f);
 volatile uint64_t *files_notes(const files *f);
 
 /* Whether storage or memory has really failed since the last call with clear=true (hazard 2):
- * RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. SQLite's FULL, IOERR and NOMEM are no outcomes then. RQ_OK: nothing
- * has failed. Writer. */
+ * RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT (a page is damaged). SQLite's FULL, IOERR and NOMEM are
+ * no outcomes then. RQ_OK: nothing has failed. Writer. */
 rq_err files_failure(files *f, bool clear);
 
 /* To be called when an entry that makes several transactions was rolled back, because the
@@ -125,7 +126,8 @@ void files_hold(files *f, bool held);
  * (files_options.wal_bytes_max). force: make a checkpoint at this state now (shutdown, tests).
  * Writer.
  * Errors: RQ_EIO, RQ_ENOSPC: storage failed. Stop applying, and try again later, but see
- * files_broken(). RQ_EAGAIN, with force only: readers hold it up, because their pages cannot be saved. */
+ * files_broken(). RQ_EAGAIN, with force only: readers hold it up, because their pages cannot be saved.
+ * RQ_ECORRUPT: a frame of the WAL or page 1 is damaged, and that is reported. files_swap() still works. */
 rq_err files_checkpoint(files *f, const store_state *state, bool force);
 
 /* The size of the WAL's file, which a restart of the WAL does not shrink. Any thread. */
@@ -183,6 +185,16 @@ bool files_swapped(const files *f);
 /* What is known to be wrong with these files (damage.h). Any thread. */
 struct damage_record;
 struct damage_record *files_damage(files *f);
+
+/* Verifies up to count pages of the database file against their checksums, reading past the kernel's cache. Pages
+ * count from 1. Those without a checksum get one, durably. *ret_next: where to continue; 0: the file has ended.
+ * Any thread, also during commits and checkpoints.
+ * Errors: RQ_ECORRUPT (damage was reported), RQ_EIO, RQ_ENOSPC, RQ_ENOMEM. */
+rq_err files_verify_pages(files *f, uint32_t first_page, uint32_t count, uint32_t *ret_next);
+
+/* Whether pages are known to have no checksum: after an upgrade, or if *sums* was damaged. It does no I/O. Any
+ * thread. */
+bool files_lack_sums(const files *f);
 
 /* For views of the database (view.h). Any thread. */
 struct vfs;

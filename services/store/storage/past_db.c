@@ -95,8 +95,9 @@ static rq_err make_own(past_db *d, uint32_t page) {
 
 static int file_read(sqlite3_file *file, void *data, int size, sqlite3_int64 offset) {
         past_db *d = db_of(file);
-        if (past_db_read(d, (uint64_t) offset, data, (size_t) size) < 0)
-                return SQLITE_IOERR_READ;
+        const rq_err r = past_db_read(d, (uint64_t) offset, data, (size_t) size);
+        if (r < 0)
+                return r == RQ_ECORRUPT && damage_was_met(false) ? SQLITE_IOERR_DATA : SQLITE_IOERR_READ;
         return (uint64_t) offset + (uint64_t) size > past_db_bytes(d) ? SQLITE_IOERR_SHORT_READ : SQLITE_OK;
 }
 
@@ -186,7 +187,7 @@ static int vfs_access(sqlite3_vfs *outer, const char *name, int flags, int *ret_
 static rq_err prepare_writing(past_db *d, const files *f) {
         d->own_fd = files_io_open_unnamed(d->io, files_folder_fd(f));
         const rq_err r =
-                d->own_fd < 0 ? files_io_error(errno) : vfs_new(d->io, files_folder_fd(f), -1, -1, 0, &d->own_vfs);
+                d->own_fd < 0 ? files_io_error(errno) : vfs_new(d->io, files_folder_fd(f), NULL, &d->own_vfs);
         if (r >= 0)
                 vfs_limit_temporary(d->own_vfs, d->own_bytes_max);
         return r;

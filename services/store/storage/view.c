@@ -61,6 +61,7 @@ rq_err view_failure(view *v) {
         case VFS_TOO_MUCH: return RQ_ETOOBIG;
         case VFS_FULL: return RQ_ENOSPC;
         case VFS_IO:   return RQ_EIO;
+        case VFS_DAMAGED: return RQ_ECORRUPT;
         case VFS_OK:   break;
         }
         return sqlite_memory_failures() != v->memory_failures ? RQ_ENOMEM : RQ_OK;

@@ -12,7 +12,6 @@
 #include "base/cleanup.h"
 #include "base/whole_io.h"
 #include "disk/catalog_file.h"
-#include "disk/intent.h"
 #include "disk/state_file.h"
 #include "disk/swap.h"
 #include "image_stream.h"
@@ -72,7 +71,6 @@ static rq_err read_database(int dir_fd, uint64_t bytes) {
         return r;
 }
 
-/* The name of the database comes before *state*: without that, a start takes the folder for an empty one. */
 static rq_err restore_image(int dir_fd, uint64_t *ret_index, bool *ret_begins_set, rq_buf *problem) {
         const files_io *io = &files_io_kernel;
         database_facts facts;
@@ -84,16 +82,12 @@ static rq_err restore_image(int dir_fd, uint64_t *ret_index, bool *ret_begins_se
                 r = swap_prepare(io, dir_fd, &facts, problem);
         if (r >= 0 && !database_facts_equal(&facts, &state.database))
                 r = RQ_ECORRUPT;
-        if (r >= 0)
-                r = intent_create(io, dir_fd);
-        if (r >= 0 && io->rename(io->context, dir_fd, SWAP_FILE_NAME, DATABASE_FILE_NAME) < 0)
-                r = files_io_error(errno);
         if (r < 0)
                 return r;
         state.disk_id = rq_uuid_random();
         state.generation = 0;
         *ret_index = state.position.index;
-        return state_file_write(io, dir_fd, &state);
+        return swap_into_empty(io, dir_fd, &state);
 }
 
 /* --- a set of images ------------------------------------------------------------------------ */

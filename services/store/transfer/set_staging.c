@@ -106,16 +106,12 @@ static rq_err end_image(set_staging *s) {
         rq_err r = swap_prepare(io, fd, &facts, &problem);
         if (r >= 0 && !database_facts_equal(&facts, &s->state.database))
                 r = RQ_EDIVERGED;
-        if (r >= 0)
-                r = intent_create(io, fd);
-        if (r >= 0 && io->rename(io->context, fd, SWAP_FILE_NAME, DATABASE_FILE_NAME) < 0)
-                r = files_io_error(errno);
         s->state.disk_id = rq_uuid_random();
         s->state.generation = INTENT_INSTALLED_GENERATION;
         if (s->database == DEFAULT_DATABASE)
                 s->state.settings = s->options.settings;
         if (r >= 0)
-                r = state_file_write(io, fd, &s->state);
+                r = swap_into_empty(io, fd, &s->state);
         return r < 0 ? r : rq_buf_append(&s->images, &staged, sizeof staged);
 }
 

@@ -23,7 +23,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import rqproxy
 from backup import moments
-from cluster_nodes import PATIENT, ask, document, execute, query, wait_for
+from cluster_nodes import PATIENT, ask, document, execute, logical_damage, query, wait_for
 
 LONG = 120
 SCHEMA = "CREATE TABLE t(id INTEGER PRIMARY KEY, v)"
@@ -219,9 +219,9 @@ def backup_now(c, node, code=0, says=()):
     c.need(done.returncode == code and all(text in done.stderr for text in says), f"backup-now exits with {done.returncode}: {done.stderr}")
 
 
-def tear(path):
+def tear(directory):
     """Damages the page that has the first row of create()."""
-    with open(path, "r+b") as file:
+    with logical_damage(directory) as file:
         file.seek(file.read().index(b"row of ") // PAGE * PAGE)
         file.write(b"\xff" * 64)
 
@@ -234,7 +234,7 @@ def a_damaged_single_database_replaces_no_backup(c):
     c.rqctl(node, "backup", file)
     node.stop()
     good = file.read_bytes(), automatic.read_bytes()
-    tear(f"{node.data_dir}/store/db.sqlite")
+    tear(f"{node.data_dir}/store")
     node.start()
     node.wait_ready()
     backup_now(c, node, 1, ['"default"', "damaged"])
@@ -273,7 +273,7 @@ def a_damaged_database_is_named(c):
     node.stop()
     good = file.read_bytes(), automatic.read_bytes()
     shutil.rmtree(f"{node.data_dir}/store/databases/{ids['lost']}")
-    tear(f"{node.data_dir}/store/databases/{ids['torn']}/db.sqlite")
+    tear(f"{node.data_dir}/store/databases/{ids['torn']}")
     node.start()
     node.wait_ready()
     c.check(ask(node, "POST", "/databases/lost/db/execute?timeout=100ms", ["DELETE FROM t"]).status != 200, "a write stays unapplied")

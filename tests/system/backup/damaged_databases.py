@@ -12,7 +12,7 @@ import cases
 from backup import archives, moments
 from backup.archives import LONG, PAGE, ROWS, base, change, create
 from backup.rebuilt_cluster import archive, back_up, listed, rqd, started, status
-from cluster_nodes import ask, document, execute, query, wait_for
+from cluster_nodes import ask, document, execute, logical_damage, query, wait_for
 
 PARTIAL = "--object db.sqlite.gz.partial"
 
@@ -29,7 +29,7 @@ def damage(node, name):
     """Leaves the node stopped."""
     ids = {d["name"]: d["id"] for d in document(ask(node, "GET", "/databases"))["databases"]}
     node.stop()
-    with Path(node.data_dir, "store", "" if name == "default" else f"databases/{ids[name]}", "db.sqlite").open("r+b") as file:
+    with logical_damage(Path(node.data_dir, "store", "" if name == "default" else f"databases/{ids[name]}")) as file:
         file.seek(PAGE)
         file.write(b"\xff" * 64)
 

@@ -20,7 +20,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import database_sockets as sockets
-from cluster_nodes import ask, execute, led, processes, query, signal_all, wait_for
+from cluster_nodes import ask, execute, led, logical_damage, processes, query, signal_all, wait_for
 from replication import bad_writes, clocks, snapshots
 from rqnode import free_port
 
@@ -233,7 +233,7 @@ def a_changed_row_is_named_and_repaired(c):
     victim = next(node for node in cluster if node is not leader)
     wanted = content(victim)
     victim.stop()
-    with open(store_path(victim, "databases", numbers["b"], "db.sqlite"), "r+b") as f:
+    with logical_damage(store_path(victim, "databases", numbers["b"])) as f:
         f.seek(f.read().index(b"ordinary row of b"))
         f.write(b"different")
     victim.start()

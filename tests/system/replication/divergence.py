@@ -17,7 +17,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import named_form
-from cluster_nodes import Refused, ask, execute, leader_of, led, processes, query, raft_state, signal_all, state_of, wait_for
+from cluster_nodes import Refused, ask, execute, leader_of, led, logical_damage, processes, query, raft_state, signal_all, state_of, wait_for
 from rqnode import HttpFailure
 from replication.snapshots import Case, Load, fill, first_index, last_index, leave_behind
 
@@ -66,11 +66,11 @@ def prepare(c, size=3):
 
 
 def change_behind_its_back(c, node, *flags, ready=True):
-    """As a disk does that returns other bytes: SQLite's own programs would be noticed at the start. It starts with these flags, too."""
+    """As faulty memory would: SQLite's own programs would be noticed at the start. It starts with these flags, too."""
     before = node.stop()
     c.check(not before, "it stopped with %s" % before)
     path = os.path.join(named_form.directory(node), "db.sqlite")
-    with open(path, "r+b") as f:
+    with logical_damage(named_form.directory(node)) as f:
         bytes_of_file = f.read()
         at = bytes_of_file.find(b"quite ordinary 007")
         c.need(at > 4096, "the row isn't in the file")

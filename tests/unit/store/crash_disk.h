@@ -139,8 +139,8 @@ static void disk_apply_name(crash_disk *d, const disk_name *change) {
         "history/000000" n "8", "history/000000" n "9", "history/000000" n "a", "history/000000" n "b",             \
         "history/000000" n "c", "history/000000" n "d", "history/000000" n "e", "history/000000" n "f"
 static const char *const disk_known_names[] = { "db.sqlite", "db.sqlite.new", "db.sqlite-rqwal", "intent", "state",
-                                                "state.new", "history/compressing", SEGMENTS("0"), SEGMENTS("1"),
-                                                NULL };
+                                                "state.new", "sums", "history/compressing", SEGMENTS("0"),
+                                                SEGMENTS("1"), NULL };
 
 static void disk_write_image(crash_disk *d, bool power) {
         size_t kept = power ? rq_rng_below(&d->rng, d->pending_count + 1) : 0;

@@ -99,6 +99,14 @@ static inline int64_t number(sqlite3 *db, const char *text) {
         return n;
 }
 
+/* Every page has its checksum, and matches it. */
+static inline void assert_pages_sound(place *p) {
+        uint32_t next;
+        assert_false(files_lack_sums(p->files));
+        assert_int_equal(files_verify_pages(p->files, 1, UINT32_MAX, &next), RQ_OK);
+        assert_int_equal(next, 0);
+}
+
 /* One entry: applied, committed, told. */
 static inline void entry(place *p, const char *text) {
         sql(p->writer, text);

@@ -15,6 +15,7 @@
 #include "base/checksum.h"
 #include "crash_disk.h"
 #include "disk/compressor.h"
+#include "disk/damage.h"
 #include "disk/free_room.h"
 #include "disk/runtime_record.h"
 #include "log/log.h"
@@ -37,6 +38,7 @@ typedef struct progress {
         uint64_t oldest;     /* the history has begun with this index, and is durable; 0: it isn't yet */
         uint64_t pasts;      /* states that were compared */
         uint64_t compressed; /* segments */
+        uint64_t starts, complete_starts; /* the latter found a checksum for every page */
         char problem[512];
 } progress;
 
@@ -127,7 +129,7 @@ typedef struct scene {
         char folder[64], image[64], run[64];
         char boot_id[BOOT_ID_TEXT_BYTES];
         uint64_t seed, crash_at;
-        uint32_t pages_max;
+        uint32_t pages_max, recent_sums_max;
         bool power, spill, readers, shrinking, history;
 } scene;
 
@@ -152,6 +154,17 @@ static void check_content(sqlite3 *db, uint64_t index) {
             sqlite3_step(s) != SQLITE_ROW || strcmp((const char *) sqlite3_column_text(s, 0), "ok") != 0)
                 fail_child(EXIT_DIVERGED, "integrity_check failed");
         (void) sqlite3_finalize(s);
+}
+
+/* No crash causes a false alarm, on any path that has read a page so far. */
+static void check_sums(files *f) {
+        char text[DAMAGE_TEXT_BYTES] = "the pages cannot be verified";
+        uint32_t next = 1;
+        rq_err r = RQ_OK;
+        while (r >= 0 && next != 0)
+                r = files_verify_pages(f, next, 16, &next);
+        if (damage_get(files_damage(f), text) != DAMAGE_NONE || r < 0)
+                fail_child(EXIT_DIVERGED, text);
 }
 
 /* No crash costs a history that was durable, and each state of it is what the database was. */
@@ -216,6 +229,8 @@ static void run_entries(files *f, store_state *at, rq_rng *rng, bool readers) {
                                                        &(compress_control) { .proceed = always }) == RQ_OK;
                 if (rq_rng_below(rng, 6) == 0)
                         check_past(f, at, rng);
+                if (rq_rng_below(rng, 6) == 0)
+                        check_sums(f);
                 if (rq_rng_below(rng, 3) == 0)
                         (void) usleep((useconds_t) rq_rng_below(rng, 600));
                 (void) files_checkpoint(f, at, false);
@@ -242,6 +257,7 @@ static void run_child(const scene *s) {
                                   .wal_bytes_max = 40 * 4120,
                                   .closing_wait_ms = 1,
                                   .intent_pages_max = s->pages_max,
+                                  .recent_sums_max = s->recent_sums_max,
                                   .history_bytes_max = 6 * 1024 * 1024,
                                   .io = &disk->io,
                                   .boot_id = s->boot_id };
@@ -263,6 +279,10 @@ static void run_child(const scene *s) {
         assert(files_open_writer(f, &writer) == RQ_OK);
         check_content(writer, at.index);
         shared->opened = shared->committed = at.index;
+        shared->starts++;
+        shared->complete_starts += !files_lack_sums(f);
+        if (s->crash_at == 0 || rq_rng_below(&rng, 4) > 0) /* this also adds missing sums, which must not be needed */
+                check_sums(f);
         for (int i = 0; i < 3; i++)
                 check_past(f, &at, &rng);
         if (s->spill)
@@ -271,6 +291,7 @@ static void run_child(const scene *s) {
                 make_shrinking(f, writer, &at);
         at.history = s->history;
         run_entries(f, &at, &rng, s->readers);
+        check_sums(f);
         files_free(f);
         disk_write_image(disk, false);
         _exit(0);
@@ -345,6 +366,7 @@ static void scene_init(scene *s, rq_rng *rng) {
         s->shrinking = rq_rng_below(rng, 3) == 0;
         s->pages_max = (uint32_t) rq_rng_below(rng, 12); /* of each kind of checkpoint some; 0: no limit */
         s->history = rq_rng_below(rng, 4) > 0;
+        s->recent_sums_max = (uint32_t) rq_rng_below(rng, 24);
         new_boot(s, rng);
         memset(shared, 0, sizeof *shared);
 }
@@ -426,14 +448,18 @@ static void test_random_crashes(void **state) {
         const uint64_t seed = test_seed();
         unsigned crashes = 0;
         (void) state;
-        uint64_t pasts = 0, compressed = 0;
+        uint64_t pasts = 0, compressed = 0, starts = 0, complete_starts = 0;
         for (uint64_t i = 0; i < cases; i++) {
                 crashes += run_case(i, seed + i, 0);
                 pasts += shared->pasts;
+                starts += shared->starts;
+                complete_starts += shared->complete_starts;
                 compressed += shared->compressed;
         }
         print_message("%" PRIu64 " worlds, %u crashes, %" PRIu64 " past states, %" PRIu64 " compressed segments\n",
                       cases, crashes, pasts, compressed);
+        print_message("%" PRIu64 " of %" PRIu64 " starts had all checksums\n", complete_starts, starts);
+        assert_true(cases < 10 || complete_starts > starts / 2);
         assert_true(cases < 10 || (crashes > cases && pasts > cases && compressed > cases / 2));
 }
 

@@ -233,8 +233,8 @@ static void test_pages_behind_the_end(void **state) {
         const uint32_t pages = (uint32_t) (st.st_size / 4096);
         memset(given, 0xa5, sizeof given);
         assert_int_equal(image_open_seen(files_images(p->files), 2, (uint64_t) st.st_size + 3 * 4096, 4096, &i), RQ_OK);
-        image_set_save(files_images(p->files), pages + 1, 4096);
-        image_set_save(files_images(p->files), pages + 2, 4096);
+        image_set_save(files_images(p->files), pages + 1);
+        image_set_save(files_images(p->files), pages + 2);
         assert_int_equal(image_put(i, pages + 1, given), RQ_OK);
         assert_int_equal(image_put(i, 0, given), RQ_EINVAL);
         assert_int_equal(image_put(i, pages + 4, given), RQ_EINVAL);
@@ -369,7 +369,7 @@ static void test_a_side_file_that_fails_ends_its_image_only(void **state) {
         entry(p, "UPDATE t SET n = n + 1");
         checkpoint_now(p);
         f.read_errno = EIO; /* what was saved can't be read: never what the file has instead */
-        assert_int_equal(image_read(i, 0, data, sizeof data, &size), RQ_EIO);
+        assert_int_equal(image_read(i, 0, data, sizeof data, &size), RQ_ECORRUPT);
         f.read_errno = 0;
         assert_int_equal(image_read(i, 0, data, sizeof data, &size), RQ_OK);
         (void) image_close(i);

@@ -8,10 +8,10 @@
 
 static void test_the_documented_figures(void **state) {
         (void) state;
-        assert_int_equal(open_budget_of(1024, 256).databases, 42);
-        assert_int_equal(open_budget_of(1024, 256).with_transactions, 21);
-        assert_int_equal(open_budget_of(4096, 256).with_transactions, 192);
-        assert_int_equal(open_budget_of(4224, 256).databases, 256);
+        assert_int_equal(open_budget_of(1024, 256).databases, 40);
+        assert_int_equal(open_budget_of(1024, 256).with_transactions, 20);
+        assert_int_equal(open_budget_of(4096, 256).with_transactions, 178);
+        assert_int_equal(open_budget_of(4480, 256).databases, 256);
         assert_int_equal(open_budget_of(UINT64_MAX, UINT32_MAX).databases, 256);
 }
 

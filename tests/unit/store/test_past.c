@@ -481,14 +481,23 @@ static void test_golden_piece(void **state) {
                 fds[i] = files_io_open_unnamed(&files_io_kernel, p->folder_fd);
         assert_int_equal(pwrite(fds[0], database, sizeof database, 0), sizeof database);
         assert_int_equal(pwrite(fds[1], wal, sizeof wal, 0), sizeof wal);
-        piece_source from = { .files = { &files_io_kernel, fds[0], fds[1], PAGE }, .commits = commits,
-                              .bytes_max = sizeof made };
+        piece_source from = { .files = { &files_io_kernel, fds[0], fds[1], PAGE, NULL, NULL, NULL },
+                              .commits = commits, .bytes_max = sizeof made };
         piece_head head = { .disk_id = { { 1, 2, 3 } }, .generation = 5, .previous = 4, .salts = "saltsalt",
                             .page_size = PAGE, .commit_count = 2, .first = commits[0],
                             .last = { 10, 10000000, 10, 3, 2 } };
+        assert_int_equal(page_sums_create(&files_io_kernel, p->folder_fd, "golden", 3, &from.files.sums), RQ_OK);
+        assert_int_equal(frame_sums_new(&from.files.frames), RQ_OK);
+        for (uint32_t i = 0; i < 3; i++) {
+                const uint8_t *frame = wal + WAL_HEADER_BYTES + i * FRAME;
+                assert_int_equal(frame_sums_note_header(from.files.frames, i + 1, frame), RQ_OK);
+                frame_sums_note_page(from.files.frames, i + 1, frame + WAL_FRAME_HEADER_BYTES, PAGE);
+        }
         assert_int_equal(frame_list_make(pages, 3, 0, &from.frames), RQ_OK);
         assert_int_equal(piece_write(&from, &head, fds[2], 0), RQ_OK);
         frame_list_done(&from.frames);
+        (void) frame_sums_free(from.files.frames);
+        (void) page_sums_free(from.files.sums);
         assert_int_equal(pread(fds[2], made, sizeof made, 0), head.bytes);
         const int fd = open(RQ_GOLDEN_DIR "/history-v1.bin", O_RDONLY);
         assert_int_equal(read(fd, sample, sizeof sample), head.bytes);

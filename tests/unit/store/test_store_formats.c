@@ -110,6 +110,44 @@ static void test_state_with_switched_keys_golden(void **state) {
         rq_buf_done(&bytes);
 }
 
+static void test_state_with_sums_golden(void **state) {
+        state_file in = sample_state(), out;
+        rq_buf bytes = {0};
+        size_t offset;
+        (void) state;
+        in.sums = (sums_state) { .id = 0x1122334455667789, .count = 2, .recent = { { 7, 0xabcdef01 }, { 1, 0 } } };
+        assert_int_equal(state_file_encode(&in, &bytes), RQ_OK);
+        check_golden("state-sums-v1.bin", bytes.data, bytes.size);
+        assert_int_equal(state_file_decode(rq_buf_bytes(&bytes), &out, &offset), RQ_OK);
+        assert_state_equal(&in, &out);
+        assert_int_equal(out.sums.id, in.sums.id);
+        assert_int_equal(out.sums.count, 2);
+        assert_memory_equal(out.sums.recent, in.sums.recent, sizeof in.sums.recent);
+        rq_buf_done(&bytes);
+}
+
+/* Page n of 30 is filled with the byte n. */
+static void test_sums_golden(void **state) {
+        enum { PAGES = 30, PAGE = 512 };
+        const sums_state empty = { .id = 0x1122334455667789 };
+        uint8_t bytes[8192];
+        place *p = place_new();
+        page_sums *sums;
+        (void) state;
+        const int fd = openat(p->folder_fd, SUMS_FILE_NAME, O_CREAT | O_RDWR, 0600);
+        assert_int_equal(page_sums_open(&files_io_kernel, p->folder_fd, O_RDWR, &empty, 0, &sums), RQ_OK);
+        page_sums_lock(sums);
+        for (uint32_t page = 1; page <= PAGES; page++)
+                assert_int_equal(page_sums_set(sums, page, page_crc_of(page, memset(bytes, (int) page, PAGE), PAGE)),
+                                 RQ_OK);
+        assert_int_equal(page_sums_completed(sums, 1, PAGES, true), RQ_OK);
+        page_sums_unlock(sums);
+        (void) page_sums_free(sums);
+        check_golden("sums-v1.bin", bytes, (size_t) read(fd, bytes, sizeof bytes));
+        (void) close(fd);
+        place_free(p);
+}
+
 static void test_state_damage(void **state) {
         state_file in = sample_state(), out;
         rq_buf bytes = {0};
@@ -395,6 +433,8 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_state_golden),
                 cmocka_unit_test(test_state_with_switched_keys_golden),
+                cmocka_unit_test(test_state_with_sums_golden),
+                cmocka_unit_test(test_sums_golden),
                 cmocka_unit_test(test_state_damage),
                 cmocka_unit_test(test_state_of_later_versions),
                 cmocka_unit_test(test_intent_golden_and_damage),

@@ -187,6 +187,7 @@ static void test_swap_killed_before_each_step(void **state) {
                 code = swap_in_child(p, steps);
                 assert_true(code == 0 || code == 9);
                 place_open(p);
+                assert_pages_sound(p);
                 if (p->at.index == 1000) {
                         assert_int_equal(number(p->writer, "SELECT a FROM u"), 42);
                         new++;
@@ -204,6 +205,7 @@ static void test_swap_killed_before_each_step(void **state) {
                         old++;
                 }
                 assert_int_equal(faccessat(p->folder_fd, SWAP_FILE_NAME, F_OK, 0), -1);
+                assert_int_equal(faccessat(p->folder_fd, SUMS_SWAP_NAME, F_OK, 0), -1);
                 place_close(p);
         }
         assert_true(old >= 2 && new >= 5);
@@ -243,7 +245,7 @@ static void test_a_load_whose_intent_fails(void **state) {
         store_state to = p->at;
         to.index = 1000;
         assert_true(load_swap_stage(p->files, p->writer, fd, path));
-        k.syncs = 1; /* the file's is good */
+        k.syncs = 2; /* those of the file and of its sums are good */
         assert_false(load_swap_commit(p->files, &to, path));
         assert_true(files_broken(p->files));
         (void) close(fd);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/cleanup.h"
 #include "disk/wal_copy.h"
 
 enum { PAGE = 512, FRAME = PAGE + WAL_FRAME_HEADER_BYTES };
@@ -11,24 +12,29 @@ typedef struct frame { uint8_t page, commit_pages, fill; } frame;
 
 typedef struct bench {
         place *place;
-        int wal_fd, database_fd;
-        wal_extent extent;
+        live_files files;
+        damage_record damage;
 } bench;
 
 static int setup(void **state) {
         bench *b = calloc(1, sizeof *b);
         b->place = place_new();
-        b->wal_fd = openat(b->place->folder_fd, "wal", O_CREAT | O_RDWR, 0600);
-        b->database_fd = openat(b->place->folder_fd, "database", O_CREAT | O_RDWR, 0600);
-        b->extent = (wal_extent) { .salts = { 9, 8, 7, 6, 5, 4, 3, 2 }, .page_size = PAGE };
+        b->damage = DAMAGE_RECORD_INIT;
+        b->files = (live_files) { .io = &files_io_kernel, .page_size = PAGE, .damage = &b->damage,
+                                  .wal_fd = openat(b->place->folder_fd, "wal", O_CREAT | O_RDWR, 0600),
+                                  .database_fd = openat(b->place->folder_fd, "database", O_CREAT | O_RDWR, 0600) };
+        assert_int_equal(page_sums_create(&files_io_kernel, b->place->folder_fd, "sums", 0, &b->files.sums), RQ_OK);
+        assert_int_equal(frame_sums_new(&b->files.frames), RQ_OK);
         *state = b;
         return 0;
 }
 
 static int teardown(void **state) {
         bench *b = *state;
-        (void) close(b->wal_fd);
-        (void) close(b->database_fd);
+        (void) close(b->files.wal_fd);
+        (void) close(b->files.database_fd);
+        (void) page_sums_free(b->files.sums);
+        (void) frame_sums_free(b->files.frames);
         place_free(b->place);
         free(b);
         return 0;
@@ -39,28 +45,33 @@ static void write_frames(bench *b, const frame *frames, uint32_t count) {
                 uint8_t bytes[FRAME] = {0};
                 bytes[3] = frames[i].page;
                 bytes[7] = frames[i].commit_pages;
-                memcpy(bytes + 8, b->extent.salts, WAL_SALTS_BYTES);
                 memset(bytes + WAL_FRAME_HEADER_BYTES, frames[i].fill, PAGE);
-                assert_int_equal(pwrite(b->wal_fd, bytes, FRAME, WAL_HEADER_BYTES + (off_t) i * FRAME), FRAME);
+                assert_int_equal(pwrite(b->files.wal_fd, bytes, FRAME, WAL_HEADER_BYTES + (off_t) i * FRAME), FRAME);
+                assert_int_equal(frame_sums_note_header(b->files.frames, i + 1, bytes), RQ_OK);
+                frame_sums_note_page(b->files.frames, i + 1, bytes + WAL_FRAME_HEADER_BYTES, PAGE);
         }
 }
 
 static rq_err copy(bench *b, uint32_t from, uint32_t to) {
-        b->extent.frames = to;
-        return wal_copy(&files_io_kernel, b->wal_fd, b->database_fd, &b->extent, from);
+        RQ_CLEANUP(wal_newest_done) wal_newest newest = {0};
+        const rq_err r = wal_newest_find(b->files.frames, from, to, &newest);
+        return r < 0 ? r : wal_copy(&b->files, &newest, NULL, NULL);
 }
 
 static void expect(const bench *b, const char *fills) {
         struct stat st;
-        assert_int_equal(fstat(b->database_fd, &st), 0);
+        assert_int_equal(fstat(b->files.database_fd, &st), 0);
         assert_int_equal(st.st_size, strlen(fills) * PAGE);
         for (size_t i = 0; i < strlen(fills); i++) {
                 uint8_t page[PAGE], wanted[PAGE];
                 memset(wanted, fills[i] == '.' ? 0 : fills[i], PAGE);
                 if (i == 0)
                         wanted[18] = wanted[19] = 1; /* rollback mode on disk */
-                assert_int_equal(pread(b->database_fd, page, PAGE, (off_t) i * PAGE), PAGE);
+                assert_int_equal(pread(b->files.database_fd, page, PAGE, (off_t) i * PAGE), PAGE);
                 assert_memory_equal(page, wanted, PAGE);
+                page_crc sum;
+                assert_int_equal(page_sums_get(b->files.sums, (uint32_t) i + 1, true, &sum), RQ_OK);
+                assert_int_equal(sum, page_crc_of((uint32_t) i + 1, wanted, PAGE));
         }
 }
 
@@ -96,8 +107,9 @@ static void test_frames_that_are_not_there(void **state) {
         write_frames(b, frames, 2);
         assert_int_equal(copy(b, 0, 2), RQ_ECORRUPT); /* ends amid a transaction */
         assert_int_equal(copy(b, 0, 3), RQ_ECORRUPT);
-        b->extent.salts[0]++;
+        assert_int_equal(pwrite(b->files.wal_fd, "x", 1, WAL_HEADER_BYTES + FRAME - 1), 1);
         assert_int_equal(copy(b, 0, 1), RQ_ECORRUPT);
+        assert_int_equal(damage_get(&b->damage, NULL), DAMAGE_PAGE);
         expect(b, "");
 }
 

@@ -34,7 +34,7 @@ static wal_report look(bench *b, uint32_t *ret_frames) {
         files_stats_get(b->files, &stats);
         wal_extent extent = { .frames = (uint32_t) stats.wal_frames, .page_size = wal_get_be32(header + 8) };
         memcpy(extent.salts, header + 16, WAL_SALTS_BYTES);
-        assert_int_equal(wal_check(&files_io_kernel, fd, &extent, 0, 0, &report), RQ_OK);
+        assert_int_equal(wal_check(&files_io_kernel, fd, &extent, 0, 0, NULL, &report), RQ_OK);
         (void) close(fd);
         *ret_frames = extent.frames;
         return report;
@@ -141,27 +141,35 @@ static void test_other_files_are_refused(void **state) {
         assert_false(wal_seal_asked(WAL_SUM_BYTES, 24)); /* of the header: SQLite's own */
         assert_false(wal_seal_asked(WAL_HEADER_BYTES, asked));
         assert_true(wal_seal_asked(WAL_SUM_BYTES, asked));
-        int fd = fd_of(file, sizeof file);
-        assert_int_equal(wal_seal_sum(&s, &files_io_kernel, fd, asked, sum), RQ_ECORRUPT); /* no magic */
+        live_files live = { .io = &files_io_kernel, .page_size = PAGE };
+        assert_int_equal(frame_sums_new(&live.frames), RQ_OK);
+        assert_int_equal(frame_sums_note_header(live.frames, 1, file + WAL_HEADER_BYTES), RQ_OK);
+        int fd = live.wal_fd = fd_of(file, sizeof file);
+        assert_int_equal(wal_seal_sum(&s, &live, asked, sum), RQ_ECORRUPT); /* no magic */
         (void) close(fd);
         wal_put_be32(file, WAL_MAGIC);
         wal_put_be32(file + 8, UINT32_MAX);
-        fd = fd_of(file, sizeof file);
-        assert_int_equal(wal_seal_sum(&s, &files_io_kernel, fd, asked, sum), RQ_ECORRUPT); /* page size */
+        fd = live.wal_fd = fd_of(file, sizeof file);
+        assert_int_equal(wal_seal_sum(&s, &live, asked, sum), RQ_ECORRUPT); /* page size */
         (void) close(fd);
         wal_put_be32(file + 8, PAGE);
         memcpy(file + 16, "saltsalt", WAL_SALTS_BYTES);
-        fd = fd_of(file, sizeof file);
-        assert_int_equal(wal_seal_sum(&s, &files_io_kernel, fd, asked + 1, sum), RQ_ECORRUPT); /* amid a frame */
-        assert_int_equal(wal_seal_sum(&(const wal_seal) { .newest = UINT64_MAX }, &files_io_kernel, fd, asked, sum),
+        fd = live.wal_fd = fd_of(file, sizeof file);
+        assert_int_equal(wal_seal_sum(&s, &live, asked + 1, sum), RQ_ECORRUPT); /* amid a frame */
+        assert_int_equal(wal_seal_sum(&(const wal_seal) { .newest = UINT64_MAX }, &live, asked, sum),
                          RQ_ECORRUPT);
-        assert_int_equal(wal_seal_sum(&(const wal_seal) { .newest = WAL_HEADER_BYTES + FRAME }, &files_io_kernel, fd,
+        assert_int_equal(wal_seal_sum(&(const wal_seal) { .newest = WAL_HEADER_BYTES + FRAME }, &live,
                                       asked + FRAME, sum),
                          RQ_ECORRUPT); /* behind the end */
-        assert_int_equal(wal_seal_sum(&s, &files_io_kernel, fd, asked, sum), RQ_OK);
+        assert_int_equal(wal_seal_sum(&s, &live, asked, sum), RQ_OK);
         assert_int_equal(pread(fd, file, sizeof file, 0), sizeof file);
         assert_memory_equal(file + WAL_HEADER_BYTES + 8, "saltsalt", WAL_SALTS_BYTES);
         assert_memory_equal(file + WAL_HEADER_BYTES + 16, sum, sizeof sum);
+        file[sizeof file - 1] = 1;
+        memset(file + WAL_HEADER_BYTES, 0, WAL_FRAME_HEADER_BYTES);
+        assert_int_equal(pwrite(fd, file, sizeof file, 0), sizeof file);
+        assert_int_equal(wal_seal_sum(&s, &live, asked, sum), RQ_ECORRUPT); /* a damaged page */
+        (void) frame_sums_free(live.frames);
         (void) close(fd);
 }
 
