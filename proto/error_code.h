@@ -73,6 +73,7 @@ typedef enum error_effect {
         X(UNCLASSIFIED, STATEMENT)                                                                                     \
         X(WRITE_IN_QUERY, STATEMENT)                                                                                   \
                                                                                                                        \
+        X(DATABASE_DAMAGED, RETRY)                                                                                     \
         X(DISK_FULL, RETRY)                                                                                            \
         X(LEADER_CHANGED, RETRY)                                                                                       \
         X(LOAD_ABORTED, RETRY)                                                                                         \

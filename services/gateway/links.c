@@ -76,7 +76,7 @@ static rq_err on_result(void *arg, ipc_link *link, const ipc_frame *frame) {
 static failure_reason reason_of(unsigned reason) {
         const bool is_known = reason <= FAILED_NEEDS_LOCK || reason == FAILED_NO_DATABASE ||
                               reason == FAILED_DATABASE_FULL || reason == FAILED_STALE_RIGHTS ||
-                              reason == FAILED_DENIED;
+                              reason == FAILED_DENIED || reason == FAILED_DATABASE_DAMAGED;
         return is_known ? (failure_reason) reason : FAILED_OTHER;
 }
 

@@ -87,7 +87,8 @@ static rq_err on_failed(void *arg, const ipc_frame *frame) {
                 return RQ_EPROTO;
         if (frame->request_id != 0 && frame->request_id == n->copy_id)
                 copy_failed(n, m->text[0] != '\0' ? m->text : "the node refused to copy its database",
-                            m->reason == RQ__REQUEST_FAILED__REASON__STORE_FAILED);
+                            m->reason == RQ__REQUEST_FAILED__REASON__STORE_FAILED ||
+                                    m->reason == RQ__REQUEST_FAILED__REASON__DATABASE_DAMAGED);
         rq__request_failed__free_unpacked(m, NULL);
         return RQ_OK;
 }

@@ -280,10 +280,12 @@ error_code http_answer_error(const http_answer *answer) {
         return answer->error;
 }
 
-/* Another node may do what this one refuses: it is stopping, drained, or has too much to do. A missing leader and a
+/* Another node may do what this one refuses: it is stopping, drained, damaged or overloaded. A missing leader and a
  * pending upgrade usually concern the whole cluster, but a profile may list a node that is cut off or was removed. */
 static bool did_nothing(const http_client *client, const http_answer *answer) {
         const error_code code = http_answer_error(answer);
+        if (answer->status == 410) /* each node has its own history */
+                return code == ERROR_GONE;
         return answer->status == 503 && error_code_effect(code) == EFFECT_RETRY && code != ERROR_UPGRADE_PENDING &&
                (code != ERROR_NO_LEADER || client->hosts_are_implied);
 }

@@ -18,6 +18,7 @@
 #include "cluster/change_tables.h"
 #include "cluster/cluster_switch.h"
 #include "core/param_warnings.h"
+#include "damage_advice.h"
 #include "database_pattern.h"
 #include "request/audit.h"
 #include "request/endpoint.h"
@@ -94,6 +95,7 @@ typedef struct refusal {
 static const refusal off = { 404, ERROR_NOT_FOUND, "OFF" }, no_branch = { 404, ERROR_NOT_FOUND, "NO_BRANCH" },
                      dropped = { 410, ERROR_GONE, "GONE" }, old = { 501, ERROR_UPGRADE_PENDING, "OLD" },
                      behind = { 503, ERROR_UNAVAILABLE, "BEHIND" }, no_store = { 503, ERROR_UNAVAILABLE, "NO_STORE" },
+                     damaged = { 503, ERROR_DATABASE_DAMAGED, "NO_STORE" },
                      no_database = { 404, ERROR_NO_DATABASE, "NO_DATABASE" },
                      other_epoch = { 409, ERROR_WRONG_EPOCH, "WRONG_EPOCH" };
 
@@ -332,6 +334,8 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
                 pass_refusal(ex, frame->payload);
         else if (m->outcome == RQ__CHANGES__OUTCOME__NO_DATABASE)
                 refuse(ex, no_database, DROPPED_TEXT, 0);
+        else if (m->damaged && !r->begun)
+                refuse(ex, damaged, "the database is damaged on this node. " DAMAGE_ADVICE, 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__RETRY)
                 wait_for_database(ex);
         else if (m->outcome == RQ__CHANGES__OUTCOME__OFF && ex->params.has_branch)

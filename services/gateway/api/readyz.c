@@ -78,10 +78,17 @@ static bool answer_without_leader(exchange *ex, unsigned status) {
         return true;
 }
 
+/* The node's readiness is checked in the default database, whose damage doesn't concern the others. */
+static bool has_passed(const exchange *ex, unsigned status) {
+        if (status == 200)
+                return ex->op->done_status.error == ERROR_NONE;
+        return ex->op->failed_for == FAILED_DATABASE_DAMAGED && ex->params.database == DEFAULT_DATABASE;
+}
+
 static void on_db_checked(exchange *ex, unsigned status, rq_bytes result) {
         if (answer_without_leader(ex, status))
                 return;
-        bool synced = ex->params.sync, good = status == 200 && ex->op->done_status.error == ERROR_NONE;
+        bool synced = ex->params.sync, good = has_passed(ex, status);
         RQ_CLEANUP(rq_buf_done) rq_buf more = {0};
         bool complete = good || rq_buf_append_bytes(&more, result) >= 0;
         rq_bytes why = rq_buf_bytes(&more);
@@ -97,7 +104,7 @@ static void on_db_checked(exchange *ex, unsigned status, rq_bytes result) {
 /* Answers for the checks sync and db. They are one read here: a read that waited for what a
  * majority has committed shows both. */
 static void on_sync_checked(exchange *ex, unsigned status, rq_bytes result) {
-        if (status == 200) {
+        if (status == 200 || has_passed(ex, status)) {
                 on_db_checked(ex, status, result);
                 return;
         }
@@ -168,7 +175,7 @@ static void on_deadline(exchange *ex) {
 
 static void on_local_checked(exchange *ex, unsigned status, rq_bytes result) {
         RQ_CLEANUP(rq_buf_done) rq_buf why = {0};
-        if (status == 200 && ex->op->done_status.error == ERROR_NONE) {
+        if (has_passed(ex, status)) {
                 answer(ex, ERROR_NONE, NODE_OK "\n[+]local reads ok", (rq_bytes) {0});
                 return;
         }

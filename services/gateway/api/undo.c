@@ -136,6 +136,12 @@ static bool refused(exchange *ex, const Rq__Changes *m) {
                 refuse(ex, 404, ERROR_NO_DATABASE, FAILURE_DROPPED_TEXT);
                 return true;
         }
+        if (m->damaged) {
+                failure_answer damage;
+                failure_answer_of_damage(ex->database_name.text, &damage);
+                refuse(ex, damage.status, damage.error, damage.text);
+                return true;
+        }
         if (m->outcome == RQ__CHANGES__OUTCOME__RETRY && (!of_plan || m->applied_index == 0)) {
                 refuse(ex, 503, ERROR_UNAVAILABLE, "this node cannot read the changes of this database now, try again");
                 return true;

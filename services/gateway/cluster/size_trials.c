@@ -27,7 +27,9 @@ typedef struct size_trials {
 } size_trials;
 
 static void refuse(exchange *write, trial_done *done, failure_reason reason) {
-        const char *text = reason == FAILED_DATABASE_FULL ? SIZE_LIMIT_EXCEEDED_TEXT : TRIAL_UNFINISHED_TEXT;
+        const char *text = reason == FAILED_DATABASE_FULL      ? SIZE_LIMIT_EXCEEDED_TEXT
+                           : reason == FAILED_DATABASE_DAMAGED ? "the database is damaged on this node"
+                                                               : TRIAL_UNFINISHED_TEXT;
         exchange_end_wait(write);
         done(write, &(failure) { .outcome = FAILED_REFUSED, .reason = reason, .text = rq_bytes_text(text) });
 }
@@ -38,13 +40,16 @@ static const exchange_wait for_trial = { .on_deadline = on_deadline };
 static void on_step_done(exchange *step, unsigned status, rq_bytes answer) {
         size_trial *t = *(size_trial **) exchange_own(step);
         const bool has_passed = status == 200 && step->op->done_status.transaction == TX_PREPARED,
-                   is_transient = status == 503 || status == 504 || step->op->failed_for == FAILED_TIMEOUT;
+                   is_transient = status == 503 || status == 504 || step->op->failed_for == FAILED_TIMEOUT,
+                   is_damaged = status != 200 && step->op->failed_for == FAILED_DATABASE_DAMAGED;
         (void) answer;
         t->step = NULL;
         exchange_free(step);
         if (has_passed) {
                 exchange_end_wait(t->write);
                 t->done(t->write, NULL);
+        } else if (is_damaged) {
+                refuse(t->write, t->done, FAILED_DATABASE_DAMAGED);
         } else if (status == 200 || !is_transient) {
                 refuse(t->write, t->done, FAILED_DATABASE_FULL);
         } else {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "damage_advice.h"
 #include "share/quota.h"
 
 #define STALE "{\"results\":[],\"error\":\"stale read\",\"code\":"
@@ -62,6 +63,8 @@ static wording refused(const failure *f) {
                 return (wording) { 404, ERROR_NO_DATABASE, 0, FAILURE_DROPPED_TEXT, ALONE };
         case FAILED_DATABASE_FULL:
                 return (wording) { 507, ERROR_DATABASE_FULL, 0, "nothing was done", WITH_DETAIL };
+        case FAILED_DATABASE_DAMAGED:
+                return (wording) { 503, ERROR_DATABASE_DAMAGED, 1, "nothing was done", WITH_DETAIL };
         case FAILED_ENDED:
                 return (wording) { 500, ERROR_CANCELED, 0, "", WITH_DETAIL };
         case FAILED_TIMEOUT:
@@ -132,9 +135,17 @@ void failure_answer_of(const failure *f, failure_answer *ret_answer) {
         if (is_lost && (f->reason != FAILED_OVERLOADED || f->database == NULL))
                 detail.size = 0;
         const char *text = is_lost ? lost : w.text;
-        (void) snprintf(ret_answer->text, sizeof ret_answer->text, "%s%s%.*s", text,
+        (void) snprintf(ret_answer->text, sizeof ret_answer->text, "%s%s%.*s%s", text,
                         text[0] != '\0' && detail.size > 0 ? ": " : "", (int) detail.size,
-                        detail.size > 0 ? (const char *) detail.data : "");
+                        detail.size > 0 ? (const char *) detail.data : "",
+                        w.error == ERROR_DATABASE_DAMAGED ? ". " DAMAGE_ADVICE_IN_FULL : "");
+}
+
+void failure_answer_of_damage(const char *database, failure_answer *ret_answer) {
+        char text[DETAIL_BYTES_MAX];
+        (void) snprintf(text, sizeof text, "the database \"%s\" is damaged on this node (see the log of rq-store)",
+                        database[0] != '\0' ? database : "default");
+        failure_answer_of(&(failure) { .reason = FAILED_DATABASE_DAMAGED, .text = rq_bytes_text(text) }, ret_answer);
 }
 
 const char *failure_name_at(unsigned place) {
@@ -168,6 +179,7 @@ unsigned failure_place(failure_outcome outcome, failure_reason reason) {
         case FAILED_INVALID: return 7;
         case FAILED_NEEDS_LOG: return 8;
         case FAILED_CRASHED:
+        case FAILED_DATABASE_DAMAGED:
         case FAILED_STORE_FAILED: return 9;
         case FAILED_NO_TRANSACTION: return 10;
         case FAILED_ENDED: return 11;

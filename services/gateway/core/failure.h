@@ -22,7 +22,7 @@ typedef enum failure_reason {
         FAILED_DISK_FULL = 5, FAILED_STALE = 6, FAILED_STOPPING = 7, FAILED_NEEDS_LOG = 8, FAILED_INVALID = 9,
         FAILED_STORE_FAILED = 10, FAILED_NO_TRANSACTION = 11, FAILED_NOT_FOUND = 12, FAILED_GONE = 13,
         FAILED_NEEDS_LOCK = 14, FAILED_NO_DATABASE = 20, FAILED_DATABASE_FULL = 21,
-        FAILED_STALE_RIGHTS = 22, FAILED_DENIED = 23, FAILED_LAGGING = 24,
+        FAILED_STALE_RIGHTS = 22, FAILED_DENIED = 23, FAILED_LAGGING = 24, FAILED_DATABASE_DAMAGED = 25,
         FAILED_ENDED = 1000, /* on request, here: no other service says it */
         FAILED_CRASHED,      /* likewise: a read has lost its service twice */
 } failure_reason;
@@ -54,6 +54,9 @@ typedef struct failure_answer {
 } failure_answer;
 
 void failure_answer_of(const failure *f, failure_answer *ret_answer);
+
+/* For a store that reports a damaged database without a text. */
+void failure_answer_of_damage(const char *database, failure_answer *ret_answer);
 
 /* For counting: the place of a failure, and the name of each place, which is for ever. */
 enum { FAILURE_PLACES = 13 };

@@ -10,6 +10,7 @@
 #include "hrana/sequel.h"
 #include "request/endpoint.h"
 #include "request/reasons.h"
+#include "session_notes.h"
 
 void hrana_refuse(exchange *ex, unsigned status, const char *text, const char *code, error_code exact) {
         RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
@@ -98,6 +99,16 @@ void pipeline_convert(exchange *ex, converter *convert, void (*done)(void *ex, r
                                            .in = &p->run.answer, .out = &p->results, .done = done, .arg = ex });
 }
 
+/* Whether a statement has met damage, and the whole request can go to another node: it has left nothing behind. */
+static bool has_only_met_damage(exchange *ex) {
+        const pipeline *p = pipeline_of(ex);
+        if (ex->op->failed_for != FAILED_DATABASE_DAMAGED || p->run.has_written || p->is_of_socket ||
+            p->run.lock.named != NULL || ex->params.has_branch)
+                return false;
+        return p->closed ||
+               (hrana_stream_is_idle(&p->stream) && !session_has_temporary(rq_bytes_text(p->stream.session.state)));
+}
+
 /* Sends the results. r: of putting them together. */
 static void answer(void *arg, rq_err r) {
         exchange *ex = arg;
@@ -116,6 +127,12 @@ static void answer(void *arg, rq_err r) {
         }
         if (ex->op->failed_for == FAILED_NO_DATABASE && ex->op->done_index == 0) { /* no call has done anything */
                 hrana_refuse(ex, 404, FAILURE_DROPPED_TEXT, "SQLITE_ERROR", ERROR_NO_DATABASE);
+                return;
+        }
+        if (has_only_met_damage(ex)) {
+                failure_answer refusal;
+                failure_answer_of_damage(ex->database_name.text, &refusal);
+                hrana_refuse_failed(ex, &refusal);
                 return;
         }
         if (r < 0 || p->run.work.no_memory) {

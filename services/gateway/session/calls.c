@@ -66,6 +66,8 @@ static void finish(exchange *ex, const call_result *result) {
                 client->tally.writes |= operation_is_write(ex) || ex->op->writes;
                 if (result->fields.error == ERROR_NO_DATABASE)
                         client->op->failed_for = FAILED_NO_DATABASE;
+                else if (result->fields.error == ERROR_DATABASE_DAMAGED)
+                        client->op->failed_for = FAILED_DATABASE_DAMAGED;
                 if (result->index > client->op->done_index)
                         client->op->done_index = result->index;
                 idempotency_check_replay(client, result->fields.first_request);
@@ -129,6 +131,10 @@ static void on_done(exchange *ex, unsigned status, rq_bytes document) {
                         (op->failed_for == FAILED_NO_TRANSACTION || op->failed_for == FAILED_ENDED ||
                          op->failed_for == FAILED_NO_DATABASE);
         result.unknown = kind == CALL_COMMIT && status == 504;
+        if (status != 200 && op->failed_for == FAILED_DATABASE_DAMAGED && call_is_step(kind)) {
+                call_discard(ex->gw, ex->params.database, &op->interactive.id); /* unless the store has ended it */
+                result.ended = true;
+        }
         if (status == 200 && op->result_cut && result.via_log) {
                 (void) snprintf(lost, sizeof lost,
                                 "committed at index %llu, but the result is lost; do not send it again",

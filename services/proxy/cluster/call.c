@@ -11,6 +11,7 @@
 #include "core/query.h"
 #include "core/released_texts.h"
 #include "core/traffic.h"
+#include "damage_advice.h"
 #include "server/fields.h"
 
 enum {
@@ -19,6 +20,7 @@ enum {
         CLOCK_MARGIN_US    = 10 * 1000 * 1000, /* covers the grace, and the 5 s by which nodes' clocks may differ */
         LOOKUP_WAIT_US     = 2 * 1000 * 1000,  /* a status request is not kept waiting while no node responds */
         LOCAL_WAIT_US      = 1000 * 1000,      /* of a read at a near node that cannot catch up */
+        DAMAGED_US         = 10 * 1000 * 1000, /* a damaged node is avoided for so long; most repairs are quicker */
         ATTEMPTS_MAX       = 60000,            /* X-Rq-Attempt has 16 bits */
 };
 #define MALFORMED_DEADLINE UINT64_MAX /* a node refuses it */
@@ -43,8 +45,31 @@ static void note_problem(call *c, rq_bytes problem) {
         rq_log_debug("Attempt %u failed: %s", c->attempts, c->last_problem != NULL ? c->last_problem : "");
 }
 
+/* A transaction cannot move, so its client's next attempt must begin at another node. */
+static void note_damage(const call *c, rq_bytes problem) {
+        if (c->result.error != ERROR_DATABASE_DAMAGED &&
+            (c->result.error != ERROR_NOT_COMMITTED || problem.size == 0 ||
+             memmem(problem.data, problem.size, DAMAGE_ADVICE, strlen(DAMAGE_ADVICE)) == NULL))
+                return;
+        node_of(c)->damaged_database = c->database;
+        node_of(c)->damaged_until_us = rq_clock_mono_us() + DAMAGED_US;
+}
+
+/* The nodes to pass over for the call's next attempt. Damaged ones are among them while there is another. */
+static slot_set excluded_nodes(const call *c, uint64_t now_us) {
+        const nodes *all = c->p->nodes;
+        const slot_set excluded = c->retry.tried | c->retry.refused;
+        slot_set avoided = excluded;
+        for (unsigned slot = 0; slot < all->roster.slot_count && c->request.node == NODE_ANY; slot++)
+                if (all->at[slot] != NULL && now_us < all->at[slot]->damaged_until_us &&
+                    all->at[slot]->damaged_database == c->database)
+                        avoided |= UINT64_C(1) << slot;
+        return avoided != excluded && (roster_usable(&all->roster) & ~avoided) != 0 ? avoided : excluded;
+}
+
 static void conclude(call *c, rq_bytes problem) {
         attempt_result *result = &c->result;
+        note_damage(c, problem);
         result->is_spent = c->request_body == BODY_SPENT;
         const retry_verdict verdict = retry_judge(&c->retry, c->slot, result, &c->p->nodes->roster);
         if (verdict == RETRY_DELIVER || (result->error == ERROR_DEADLINE_PASSED && c->client_deadline_us != 0)) {
@@ -279,7 +304,7 @@ static int try_send(call *c, uint64_t now_us) {
         nodes *all = c->p->nodes;
         if (now_us < c->paused_until_us && c->paused_at_changes == all->changes)
                 return ROSTER_WAIT;
-        const slot_set excluded = c->retry.tried | c->retry.refused;
+        const slot_set excluded = excluded_nodes(c, now_us);
         /* A broken connection or overload is no reason to leave the preferred node: a commit fails at any other. */
         bool insists = c->request.pinned || c->last.end != ATTEMPT_RESPONDED ||
                        (c->last.error == ERROR_OVERLOADED && !c->request.needs_slot);
@@ -489,6 +514,8 @@ rq_err call_start(proxy *p, const call_request *request, const call_handlers *ha
                 .retry = { .mode = request->mode, .is_pinned = request->pinned,
                            .is_bound = request->pinned && request->node != NODE_ANY,
                            .searches = request->searches, .is_stream = request->flow == CALL_CHANGES,
+                           .needs_state = request->pinned || request->searches ||
+                                          (request->node != NODE_ANY && request->mode == RETRY_ONCE),
                            .needs_slot = request->needs_slot, .only_reads = request->only_reads,
                            .is_ending = request->is_ending },
                 .request_body = request->flow == CALL_UPLOAD ? BODY_ARRIVING : BODY_COMPLETE,

@@ -29,6 +29,7 @@ typedef struct node {
         bool has_deadlines;           /* all members support deadlines and fences */
         bool has_all_codes;           /* it runs version 0.5 or later */
         uint64_t clock_offset_us;     /* cluster time minus monotonic time */
+        uint64_t damaged_database, damaged_until_us; /* new requests for that key prefer other nodes until then */
         uint64_t users_stamp, drops_stamp; /* X-Rq-Users, X-Rq-Drops; 0: absent */
 
         resolved addresses;

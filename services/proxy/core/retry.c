@@ -8,6 +8,8 @@ static bool is_wrong_node(const retry *r, const attempt_result *a) {
         if (a->error == ERROR_UPGRADE_PENDING || a->error == ERROR_DISK_FULL ||
             (a->error == ERROR_OVERLOADED && r->needs_slot))
                 return a->status >= 500 && is_repeatable(r);
+        if ((a->status == 503 && a->error == ERROR_DATABASE_DAMAGED) || (a->status == 410 && a->error == ERROR_GONE))
+                return !r->needs_state; /* other nodes have their own files, and their own history */
         return a->status == 421 || (r->searches && a->status == 404) || (r->is_stream && a->status == 410);
 }
 
@@ -22,6 +24,8 @@ static bool is_transient(const retry *r, const attempt_result *a) {
                        (a->error == ERROR_STOPPING ? !r->is_bound : a->error == ERROR_OVERLOADED && r->is_ending);
         if (a->error == ERROR_NONE)
                 return a->status == 503;
+        if (a->error == ERROR_DATABASE_DAMAGED)
+                return false;
         return (a->status == 503 || r->is_stream) && error_code_effect(a->error) == EFFECT_RETRY &&
                a->error != ERROR_RATE_LIMITED;
 }

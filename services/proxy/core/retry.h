@@ -25,6 +25,7 @@ typedef struct retry {
         bool is_pinned;    /* only one node can serve the request */
         bool is_bound;     /* and that node is known */
         bool searches;     /* the request refers to state on a node that is not known: 404 is not final */
+        bool needs_state;  /* a branch, a transaction or a session, which no other node could take over */
         bool is_stream;    /* of changes: 410 is not final, and a complete 200 response is a refusal */
         bool needs_slot;   /* takes one of a node's few, long-lived slots: waiting out OVERLOADED is futile */
         bool is_ending;    /* ends a transaction or a session: OVERLOADED is waited out, whatever the mode */

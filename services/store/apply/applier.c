@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "compare/digester.h"
 #include "core/marker.h"
+#include "disk/damage.h"
 #include "disk/files_io.h"
 #include "disk/free_room.h"
 #include "disk/wal_index.h"
@@ -867,6 +868,14 @@ static uint64_t outcomes_for_digest(const applier *a) {
         return a->options.named && a->state.feature_level < SQL_RULES_0_5 ? a->state.outcome_hash : 0;
 }
 
+/* A damaged page is this node's own fault, so it is neither an outcome nor a poison entry. A virtual table may have
+ * hidden it from the entry that met it. So the batch runs again entry by entry, which commits those before that one. */
+static bool retries_after_damage(applier *a, const batch *b, bool was_alone) {
+        a->suspect = true;
+        a->alone_count = b->applied + 1;
+        return !was_alone && !files_broken(a->files);
+}
+
 rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wanted_arg,
                    apply_output *out, size_t *ret_applied, size_t *ret_bytes) {
         rq_err r;
@@ -880,12 +889,18 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
         /* An entry may fail as only a broken machine makes it fail. Then it is tried again by itself, before the
          * other nodes are asked what they made of it. */
         do {
-                const bool alone = obstacle_wants_alone(&a->obstacle, next);
+                const bool alone = obstacle_wants_alone(&a->obstacle, next) || a->alone_count > 0;
                 bool stuck = false, emptied = false;
                 const uint64_t room = a->full_index != 0 ? free_room(a->options.spill_dir_fd) : 0;
                 a->unexplained_index = 0;
                 b = (batch) { .records = records, .wanted = wanted, .wanted_arg = wanted_arg, .out = out };
+                (void) damage_was_met(true);
                 r = run_once(a, &b, alone ? 1 : BATCH_ENTRIES_MAX);
+                if (r < 0 && damage_was_met(true)) {
+                        again = retries_after_damage(a, &b, alone);
+                        r = RQ_ECORRUPT;
+                        continue;
+                }
                 again = r == RQ_ECORRUPT && a->unexplained_index != 0 && !files_broken(a->files);
                 if (r < 0 && r != RQ_EBUSY)
                         a->suspect = true;
@@ -897,6 +912,7 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
                 }
                 look_at_room(a, records, r, alone, emptied, room);
                 if (r == RQ_ECORRUPT && a->unexplained_index != 0) {
+                        damage_report(files_damage(a->files), DAMAGE_SUSPECTED, "a write has failed without a cause");
                         rq_err noted = obstacle_failed(&a->obstacle, a->unexplained_index, alone, &stuck);
                         if (noted < 0)
                                 return noted;
@@ -904,6 +920,7 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
         } while (again);
         if (r < 0)
                 return r;
+        a->alone_count -= a->alone_count > 0;
         if (a->digest.size > 0 && a->options.digester != NULL)
                 digester_begin(a->options.digester, a->state.index, outcomes_for_digest(a), a->digest);
         out->forks = b.forks;

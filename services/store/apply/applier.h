@@ -55,6 +55,7 @@ typedef struct apply_output {
         uint64_t checkpoint_index; /* files_checkpoint_index() at that time */
         outcome_marks marks;       /* the outcome marks of its entries */
         bool replaced;             /* the database is another file now, which nobody has opened yet */
+        bool is_stalled;           /* nothing was applied: the results name writes that wait for a repair, and why */
         load_shortage shortage;    /* whether this disk lacks room for the load that is under way */
         /* The last record was the marker of a fork that is to be copied from this database (core/marker.h). Checkpoints
          * are held until applier_fork_ended(). */
@@ -76,7 +77,8 @@ applier *applier_free(applier *a);
  * After an error nothing beyond *ret_applied is applied:
  * - RQ_ENOSPC, RQ_EIO, RQ_ENOMEM: the environment failed. Try again later; but if files_broken(f),
  *   the folder must be opened anew first.
- * - RQ_EPROTO, RQ_ECORRUPT: the records are broken.
+ * - RQ_EPROTO, RQ_ECORRUPT: the records are broken. RQ_ECORRUPT also if the next entry meets a damaged page, which
+ *   files_damage() then shows.
  * - RQ_EVERSION: this build doesn't know a critical kind or a feature level. Stop.
  * - RQ_EDIVERGED: the records are of another database.
  * - RQ_EBUSY: the next entry is applier_stuck_index(). */

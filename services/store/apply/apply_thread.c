@@ -3,9 +3,11 @@
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "apply/stalled_writes.h"
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "disk/damage.h"
 #include "execute/crash.h"
 #include "execute/obstacle.h"
 #include "log/log.h"
@@ -18,6 +20,7 @@ enum { STACK_BYTES = 256 * 1024 * 1024 };
 
 enum {
         RETRY_US          = 500 * 1000,
+        DAMAGED_RETRY_MS  = 60 * 1000,        /* of a checkpoint that has failed, perhaps at a damaged page */
         LARGE_WAL_MS      = 1000,             /* so soon an idle writer looks whether it can cut a large WAL */
         YOUNG_US          = 10 * 1000 * 1000, /* for so long an entry's gateway may still connect */
         GATEWAYS_MAX      = 64,
@@ -31,6 +34,7 @@ typedef struct batch {
         struct batch *next;
         rq_buf records;
         size_t done_bytes;
+        size_t reported_bytes; /* of records whose clients know that the writer has stalled */
         uint32_t count;
         uint64_t newest_clock_us;
         rq_uuid disk_uuid;
@@ -139,6 +143,10 @@ static void on_failure(apply_thread *t, rq_err r) {
                 t->logged_error = r;
                 if (t->status.condition != APPLY_STUCK) /* only this thread changes the condition */
                         set_condition(t, APPLY_STUCK, r);
+                return;
+        }
+        if (r == RQ_ECORRUPT && damage_get(files_damage(t->files), NULL) >= DAMAGE_PAGE) { /* the registry logs it */
+                set_condition(t, APPLY_DAMAGED, r);
                 return;
         }
         const char *const fields[] = {
@@ -314,6 +322,25 @@ static rq_err apply_step(apply_thread *t, batch *b) {
         return RQ_OK;
 }
 
+/* Without memory, the clients wait for their timeouts. */
+static void report_stalled_writes(apply_thread *t) {
+        apply_output *out = take_spare_output(t);
+        if (out == NULL)
+                return;
+        rq_err r = stalled_writes_begin(out, t->files, applier_state(t->applier));
+        (void) pthread_mutex_lock(&t->mutex);
+        for (batch *b = t->first; b != NULL && r >= 0; b = b->next) {
+                const size_t from = b->reported_bytes > b->done_bytes ? b->reported_bytes : b->done_bytes;
+                r = stalled_writes_add(out, rq_bytes_of(b->records.data + from, b->records.size - from), &b->disk_uuid);
+                b->reported_bytes = b->records.size;
+        }
+        (void) pthread_mutex_unlock(&t->mutex);
+        if (out->count > 0)
+                publish(t, out, 0, 0);
+        else
+                output_free(out);
+}
+
 static void swap(apply_thread *t) {
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
         (void) pthread_mutex_lock(&t->mutex);
@@ -339,6 +366,11 @@ typedef struct orders {
         bool swap, finish;
 } orders;
 
+/* Only this thread changes the condition. */
+static bool has_given_up(const apply_thread *t) {
+        return t->status.condition == APPLY_STOPPED || t->status.condition == APPLY_DAMAGED;
+}
+
 static orders take_orders(apply_thread *t) {
         (void) pthread_mutex_lock(&t->mutex);
         orders o = { .swap = t->swap_wanted, .finish = t->finish };
@@ -347,7 +379,7 @@ static orders take_orders(apply_thread *t) {
                 rq_wake_signal(t->wake);
         }
         const bool is_late = t->finish && rq_clock_mono_us() >= t->finish_by_us;
-        if (t->first != NULL && t->status.condition != APPLY_STOPPED && !o.swap && !is_late) {
+        if (t->first != NULL && !has_given_up(t) && !o.swap && !is_late) {
                 o.batch = t->first;
                 t->first = RQ_TAKE(o.batch->next, NULL);
                 if (t->first == NULL)
@@ -359,9 +391,11 @@ static orders take_orders(apply_thread *t) {
 
 /* How long the writer may sleep while nothing is queued. */
 static uint32_t idle_ms(apply_thread *t) {
-        uint32_t wait_ms = RETRY_US / 1000;
+        uint32_t wait_ms = t->status.condition == APPLY_DAMAGED ? DAMAGED_RETRY_MS : RETRY_US / 1000;
         if (!t->checkpoint_failed)
                 wait_ms = files_checkpoint_wait_ms(t->files, applier_state(t->applier));
+        if (t->status.condition == APPLY_DAMAGED)
+                return wait_ms;
         const uint32_t tend_ms = applier_tend_wait_ms(t->applier);
         wait_ms = tend_ms < wait_ms ? tend_ms : wait_ms;
         return wait_ms > LARGE_WAL_MS && files_wal_is_large(t->files) ? LARGE_WAL_MS : wait_ms;
@@ -369,8 +403,9 @@ static uint32_t idle_ms(apply_thread *t) {
 
 static void idle(apply_thread *t) {
         rq_err r = checkpoint(t, false);
-        if (t->status.condition == APPLY_STOPPED ||
-            t->status.condition == APPLY_STUCK) /* only this thread changes the condition */
+        if (t->status.condition == APPLY_DAMAGED)
+                report_stalled_writes(t);
+        if (has_given_up(t) || t->status.condition == APPLY_STUCK)
                 return;
         if (r < 0) {
                 on_failure(t, r);
@@ -409,7 +444,7 @@ static uint32_t step(apply_thread *t) {
         if (files_swapped(t->files) || applier_has_abandoned(t->applier) || (o.finish && r < 0))
                 return end(t);
         if (r < 0)
-                return RETRY_US / 1000;
+                return t->status.condition == APPLY_DAMAGED ? 0 : RETRY_US / 1000;
         return more || o.finish ? 0 : idle_ms(t);
 }
 
@@ -549,6 +584,7 @@ void apply_thread_recycle(apply_thread *t, apply_output *out) {
                 rq_assert(out->results[i].spill_fd < 0);
         out->json.size = 0;
         out->count = 0;
+        out->is_stalled = false;
         rq_assert(out->fork_reader == NULL);
         out->marks.count = 0;
         if (out->json.capacity <= SPARE_JSON_BYTES_MAX) {

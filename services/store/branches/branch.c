@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/list.h"
+#include "disk/damage.h"
 #include "disk/free_room.h"
 #include "execute/crash.h"
 #include "execute/request_run.h"
@@ -361,9 +362,9 @@ branch_outcome branch_write(branch *b, const Rq__Request *query, const atomic_bo
         const bool stopped = b->gave_up || atomic_load(stop);
         b->stop = NULL;
 
-        if (r >= 0 && !fits)
+        if (r >= 0 && !fits && !damage_was_met(false))
                 return BRANCH_FULL;
-        r = r ?: past_db_failure(b->db) ?: failure(b) ?: settle(b);
+        r = damage_was_met(false) ? RQ_ECORRUPT : r ?: past_db_failure(b->db) ?: failure(b) ?: settle(b);
         if (r >= 0 && !stopped && b->problem == NULL) {
                 json_note_cause(b->context.json, b->run.request_code);
                 json_end(b->context.json, problem);

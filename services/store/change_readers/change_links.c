@@ -159,6 +159,7 @@ static rq_err prepare_refusal(const change_links *n, asker *to) {
         rq__changes__init(&to->body);
         to->body.outcome = change_sources_is_gone(n->sources, to->reader.database) ? RQ__CHANGES__OUTCOME__NO_DATABASE
                                                                                    : RQ__CHANGES__OUTCOME__RETRY;
+        to->body.damaged = to->reader.is_damaged;
         return ipc_link_role(to->link) == IPC_TOOL ? put_head(&to->lines, &to->body) : RQ_OK;
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/list.h"
+#include "disk/damage.h"
 #include "undo/planner.h"
 
 enum { PLANS_MAX = 32 }; /* RESOURCE_LOADS with its reserve, and as many that are being cancelled */
@@ -14,7 +15,7 @@ typedef struct plan {
         const database *database;
         change_log *branch;
         planner *planner;
-        bool in_use, finishes;
+        bool in_use, finishes, is_damaged;
         planner_state state;
 } plan;
 
@@ -65,7 +66,11 @@ static bool step(change_ask *ask) {
         plan *p = ask->step_arg;
         if (p == NULL)
                 return true;
+        (void) damage_was_met(true);
         p->state = planner_step(p->planner, &ask->filter, p->finishes, &ask->lines);
+        p->is_damaged = damage_was_met(true);
+        if (p->is_damaged)
+                p->state = PLANNER_RETRY;
         if (p->state > PLANNER_FINISHED)
                 ask->lines.size = 0;
         return true;
@@ -105,6 +110,7 @@ void change_plans_answer(const change_ask *ask, Rq__Changes *response) {
         response->outcome = ask->answer == CHANGES_OFF ? RQ__CHANGES__OUTCOME__OFF
                             : p != NULL                ? outcomes[p->state]
                                                        : RQ__CHANGES__OUTCOME__RETRY;
+        response->damaged = p != NULL && p->is_damaged;
         response->next_index = p != NULL ? planner_index(p->planner) : 0;
         response->growth_bytes = p != NULL ? planner_growth_bytes(p->planner) : 0;
 }

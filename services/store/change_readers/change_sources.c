@@ -137,7 +137,11 @@ static bool rests(const source *s) { return s->use.slot == NULL; }
 
 /* False: the source was freed instead. */
 static bool activate(source *s) {
-        if (rq_list_empty(&s->readers) || registry_use(s->all->store->registry, s->number, &s->use) < 0) {
+        const rq_err r = rq_list_empty(&s->readers) ? RQ_ENOENT
+                                                    : registry_use(s->all->store->registry, s->number, &s->use);
+        if (r < 0) {
+                EACH(&s->readers, change_reader, reader)
+                        reader->is_damaged = r == RQ_EIO;
                 source_free(s);
                 return false;
         }

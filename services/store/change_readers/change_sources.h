@@ -15,6 +15,7 @@ typedef struct change_reader {
         struct change_source *source; /* until it has ended */
         rq_list node;
         bool is_started;              /* the source's thread has the ask */
+        bool is_damaged;              /* it ends because its database cannot be used */
 } change_reader;
 
 typedef struct change_source_events {

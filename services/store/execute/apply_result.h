@@ -21,6 +21,9 @@ typedef struct apply_result {
         result_status status;
 } apply_result;
 
+/* Sets who waits for the result of a SqlEntry or a CatalogChange. False: nobody, or a gateway of another node. */
+bool apply_result_address(rq_bytes body, const rq_uuid *disk_uuid, apply_result *result);
+
 /* Whether results for this gateway are to be encoded. applier_run() asks it on its own thread. NULL
  * instead of the function: all are encoded. */
 typedef bool (*applier_wanted)(void *arg, const rq_uuid *gateway);

@@ -54,7 +54,7 @@ static void set_clock_of_files(void *f, uint64_t clock_us) { files_set_entry_clo
 rq_err entry_context_init(entry_context *c, sqlite3 *db, files *f, const obstacle *o, const entry_options *options) {
         const entry_home home = {
                 .failure = failure_of_files, .set_clock = set_clock_of_files, .arg = f,
-                .extensions = files_extensions(f),
+                .extensions = files_extensions(f), .damage = files_damage(f),
         };
         const rq_err r = entry_context_init_at(c, db, &home, o, options);
         return r < 0 ? r : connection_error(regexp_set_rules(db, &c->regexp));

@@ -34,6 +34,7 @@ typedef struct entry_home {
         bool is_view;              /* a view: nothing is ever committed to it */
         bool is_branch;            /* a branch (branches/): nobody else sees what is committed to it */
         const struct extensions *extensions;
+        struct damage_record *damage; /* hears of SQLITE_CORRUPT; may be NULL */
 } entry_home;
 
 typedef struct entry_options {

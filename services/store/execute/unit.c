@@ -2,12 +2,15 @@
 
 #include <stdio.h>
 
+#include "disk/damage.h"
 #include "execute/sql_outcome.h"
 
 const char unit_end_failed[] = "what the request changed could not be kept: a virtual table's own tables are broken";
 
 bool unit_blames_machine(request_run *r, int code) {
         rq_err trouble = sql_outcome_judge(entry_failure(r->c), code);
+        if ((code & 0xff) == SQLITE_CORRUPT && r->c->home.damage != NULL)
+                damage_report(r->c->home.damage, DAMAGE_SUSPECTED, "a write has failed with SQLITE_CORRUPT");
         if (r->error >= 0)
                 r->error = trouble;
         return trouble < 0;

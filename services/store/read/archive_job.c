@@ -2,6 +2,7 @@
 
 #include "base/checksum.h"
 #include "base/cleanup.h"
+#include "disk/damage.h"
 
 typedef struct sending {
         read_worker *worker;
@@ -65,5 +66,8 @@ read_event *archive_job_run(read_worker *w, read_job *job) {
         }
         settings_merge(&member->settings, &held.settings);
         memcpy(member->error, held.error, sizeof member->error);
+        job->archive->is_damaged = held.is_damaged;
+        if (held.is_damaged)
+                damage_report(files_damage(f), DAMAGE_SUSPECTED, "the check of a backup has failed");
         return s.gave_up || atomic_load(&job->stop) ? NULL : read_event_new(job, READ_LAST, a->index, (rq_bytes) {0});
 }

@@ -12,6 +12,7 @@ typedef struct archive_job {
         bool is_plain;            /* only the file, and only if it is sound */
         store_state state;        /* the database's, when the job was submitted */
         archive_database *member; /* gets the size, the checksum, the database's own settings, and an error */
+        bool is_damaged;          /* that error is damage */
 } archive_job;
 
 /* Returns an empty READ_LAST, also if the member has an error: it then has what could be read, and zeros for the rest.

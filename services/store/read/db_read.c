@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "disk/damage.h"
 #include "execute/crash.h"
 #include "execute/write_refusal.h"
 #include "base/cleanup.h"
@@ -396,9 +397,16 @@ static error_code error_cause(const db_reader *r, int code) {
         return interrupted ? ERROR_QUERY_TIMEOUT : ERROR_NONE;
 }
 
+/* SQL can cause SQLITE_CORRUPT too, so the scrub decides. */
+static void suspect_damage(const db_reader *r, int code) {
+        if ((code & 0xff) == SQLITE_CORRUPT && r->past == NULL)
+                damage_report(files_damage(r->files), DAMAGE_SUSPECTED, "a read has failed with SQLITE_CORRUPT");
+}
+
 /* Writes an error that was found before anything ran. On /db/request it looks the same with and
  * without rows (docs/reference/http-api.md#responses). */
 static void note_code(const db_reader *r, int code) {
+        suspect_damage(r, code);
         json_note_code(r->json, sql_error_code(code));
         statement_figures_note_error(applier_figures(r->applier), false, code);
 }
@@ -601,6 +609,7 @@ static db_read_outcome refuse(db_reader *r, const char *text) {
 
 static db_read_outcome refuse_with_code(db_reader *r, int code, const char *text) {
         const db_read_outcome outcome = refuse(r, text);
+        suspect_damage(r, code);
         return code == SQLITE_AUTH && request_rights(r->query).size > 0 ? DB_READ_DENIED : outcome;
 }
 
@@ -652,6 +661,7 @@ static db_read_outcome copy_database(db_reader *r) {
                 return DB_READ_STOPPED;
         if (e == RQ_EINVAL)
                 return refuse(r, a.problem);
+        suspect_damage(r, e == RQ_ECORRUPT ? SQLITE_CORRUPT : SQLITE_OK);
         (void) snprintf(r->problem, sizeof r->problem, "the backup failed: %.200s",
                         a.problem[0] != '\0' ? a.problem : rq_err_text(e));
         return DB_READ_FAILED;
@@ -775,6 +785,7 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
                 json_end(r->json, problem != NULL ? problem : fail_request(r, ERROR_SQLITE_AUTH, "disallowed pragma"));
                 outcome = json_failed(r->json) ? fail(r, "out of memory") : DB_READ_DONE;
         } else if (!begin_snapshot(r)) {
+                suspect_damage(r, sqlite3_errcode(r->db));
                 outcome = is_stopped(r) ? DB_READ_STOPPED : fail(r, sqlite3_errmsg(r->db));
         } else if (exact && !begin_exactly(r)) {
                 outcome = is_stopped(r) ? DB_READ_STOPPED
@@ -853,7 +864,8 @@ bool db_reader_try(db_reader *r, const Rq__Request *query, size_t bytes_max, uin
         sqlite3_progress_handler(r->db, STEPS_TO_LOOK, on_progress, r);
         r->trying = false;
 
-        bool done = outcome == DB_READ_DONE && r->over == NULL && db_reader_json(r).size <= bytes_max;
+        bool done = outcome == DB_READ_DONE && r->over == NULL && db_reader_json(r).size <= bytes_max &&
+                    !damage_was_met(false);
         statements_trusted_end(r->statements, !done || rq_clock_mono_us() - start_us > TRY_SLOW_US);
         if (done)
                 *ret_index = index;

@@ -1,6 +1,7 @@
 #include "read/read_job.h"
 
 #include "base/clock.h"
+#include "disk/damage.h"
 #include "read/archive_job.h"
 #include "read/past_job.h"
 #include "request.h"
@@ -131,8 +132,7 @@ static read_event *run_past(read_worker *w, read_job *job) {
 
 /* --- by kind ---------------------------------------------------------------------------------- */
 
-read_event *read_job_run(read_worker *w, read_job *job) {
-        sqlite_memory_read_for(job->database->options.number, job->database->options.name);
+static read_event *run_by_kind(read_worker *w, read_job *job) {
         if (job->query->kind == RQ__REQUEST__KIND__TRANSACTION_STEP)
                 return run_step(w, job, job->query);
         if (job->archive != NULL)
@@ -145,7 +145,24 @@ read_event *read_job_run(read_worker *w, read_job *job) {
                               : failure(job, READ_FAILED, "cannot open the database for reading");
 }
 
+/* Whatever SQLite has made of a damaged page is no result. */
+read_event *read_job_run(read_worker *w, read_job *job) {
+        char cause[DAMAGE_TEXT_BYTES] = "a page cannot be read";
+        sqlite_memory_read_for(job->database->options.number, job->database->options.name);
+        (void) damage_was_met(true);
+        read_event *e = run_by_kind(w, job);
+        if (!damage_was_met(false))
+                return e;
+        if (e != NULL)
+                read_event_free(e);
+        (void) damage_get(files_damage(job->database->files), cause);
+        return failure(job, READ_DAMAGED, cause);
+}
+
 bool read_job_try(read_pool *p, const read_job *job, read_answer answer, void *arg) {
-        return job->query->kind == RQ__REQUEST__KIND__TRANSACTION_STEP ? try_step(job, answer, arg)
-                                                                     : read_pool_try(p, job, answer, arg);
+        (void) damage_was_met(true);
+        const bool done = job->query->kind == RQ__REQUEST__KIND__TRANSACTION_STEP ? try_step(job, answer, arg)
+                                                                                : read_pool_try(p, job, answer, arg);
+        (void) damage_was_met(true);
+        return done;
 }

@@ -4,6 +4,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "disk/damage.h"
 #include "read/read_pool_state.h"
 
 /* --- events ---------------------------------------------------------------------- */
@@ -181,6 +182,8 @@ static bool send_in_place(read_worker *w, uint64_t index, rq_bytes piece) {
 
 bool read_worker_send(void *worker, uint64_t index, rq_bytes bytes) {
         read_worker *w = worker;
+        if (damage_was_met(false))
+                return false;
         cpu_job_yield(UINT64_MAX);
         if (w->window.data != NULL && bytes.data == w->window.data + w->window_at)
                 return send_in_window(w, index, bytes);
@@ -188,7 +191,7 @@ bool read_worker_send(void *worker, uint64_t index, rq_bytes bytes) {
 }
 
 read_event *read_worker_finish(read_worker *w, uint64_t index, rq_bytes json, const result_status *status) {
-        if (!send_pieces(w, index, &json, false))
+        if (damage_was_met(false) || !send_pieces(w, index, &json, false))
                 return NULL;
         (void) pthread_mutex_lock(&w->pool->mutex);
         bool covered = w->job->credit >= json.size;

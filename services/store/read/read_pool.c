@@ -10,6 +10,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/process_limits.h"
+#include "disk/damage.h"
 #include "execute/crash.h"
 #include "log/log.h"
 #include "read/read_pool_state.h"
@@ -30,21 +31,29 @@ db_reader *read_worker_connection(read_worker *w) {
         const database *d = job->database;
         db_reader *reader = reader_cache_take(job->readers);
         const rq_err r = reader != NULL ? RQ_OK : db_reader_new(d->files, d->applier, &reader);
-        if (r < 0) {
+        if (r < 0 && !damage_was_met(false))
                 (void) rq_log_error(r, "Cannot open a read connection");
+        if (r < 0)
                 return NULL;
-        }
         (void) pthread_mutex_lock(&w->pool->mutex);
         w->borrowed = reader;
         (void) pthread_mutex_unlock(&w->pool->mutex);
         return reader;
 }
 
+/* After a damaged page, virtual tables may remember what they have not read. */
+static void keep_connection(reader_cache *readers, db_reader *take_reader) {
+        if (damage_was_met(false))
+                (void) db_reader_free(take_reader);
+        else
+                reader_cache_put(readers, take_reader);
+}
+
 static void return_borrowed(read_worker *w) {
         (void) pthread_mutex_lock(&w->pool->mutex);
         db_reader *reader = RQ_TAKE(w->borrowed, NULL);
         (void) pthread_mutex_unlock(&w->pool->mutex);
-        reader_cache_put(w->job->readers, reader);
+        keep_connection(w->job->readers, reader);
 }
 
 /* Makes the last event of a job that has none of its own: it was stopped, or memory is out. */
@@ -380,7 +389,7 @@ bool read_pool_try(read_pool *p, const read_job *job, read_answer answer, void *
         const bool done = db_reader_try(reader, job->query, bytes_max, &index);
         if (done)
                 answer(arg, index, db_reader_json(reader), db_reader_status(reader));
-        reader_cache_put(readers, reader);
+        keep_connection(readers, reader);
         p->stats.here += done; /* only the loop uses this member */
         return done;
 }

@@ -69,6 +69,7 @@ typedef enum read_event_kind {
         READ_GONE,       /* text: why this node doesn't have the past state */
         READ_FULL,       /* text: why the size limit refuses a branch's write */
         READ_NO_TRANSACTION, /* text: why there is no such transaction any more */
+        READ_DAMAGED,    /* text: the damage that it has met; part of the answer may have been sent */
 } read_event_kind;
 
 typedef struct read_event {
@@ -96,7 +97,8 @@ typedef read_event *(*read_runner)(read_worker *w, read_job *job);
  * logged. */
 db_reader *read_worker_connection(read_worker *w);
 
-/* A db_read_send and a db_read_room, whose argument is the worker. Both may wait for credit. */
+/* A db_read_send and a db_read_room, whose argument is the worker. Both may wait for credit. Nothing is sent while
+ * damage_was_met(). */
 bool read_worker_send(void *worker, uint64_t index, rq_bytes bytes);
 void *read_worker_room(void *worker, size_t *ret_size);
 

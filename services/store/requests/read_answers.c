@@ -15,6 +15,22 @@ void read_refuse(reads *r, read_request *q, Rq__RequestFailed__Reason reason, co
         read_free(r, q);
 }
 
+const char *read_damage_text(const reads *r, const read_request *q, const char *cause,
+                             char text[static READ_DAMAGE_TEXT_BYTES]) {
+        const catalog_entry *entry = registry_entry(r->registry, q->database);
+        (void) snprintf(text, READ_DAMAGE_TEXT_BYTES, "the database \"%s\" is damaged on this node (%.180s)",
+                        entry != NULL ? entry->name : "", cause);
+        return text;
+}
+
+static void send_damage(reads *r, const read_request *q, const read_event *e) {
+        char cause[READ_DAMAGE_TEXT_BYTES], text[READ_DAMAGE_TEXT_BYTES];
+        (void) snprintf(cause, sizeof cause, "%.*s", (int) e->size, (const char *) e->bytes);
+        r->stats.failed++;
+        reads_send_refusal(r, q->base.gateway, q->base.id, RQ__REQUEST_FAILED__REASON__DATABASE_DAMAGED,
+                           read_damage_text(r, q, cause, text));
+}
+
 static void send_window_piece(reads *r, read_request *q, read_event *e) {
         gateway *gw = q->base.gateway;
         const result_header piece = { .index = e->index, .window = e->window_fd >= 0, .window_at = e->window_at,
@@ -88,6 +104,9 @@ void read_send_event(reads *r, read_request *q, read_event *e) {
         case READ_STOPPED:
                 reads_send_refusal(r, gw, q->base.id, RQ__REQUEST_FAILED__REASON__STOPPING,
                                    r->stopping ? READ_STOPPING_TEXT : READ_REPLACED_TEXT);
+                break;
+        case READ_DAMAGED:
+                send_damage(r, q, e);
                 break;
         case READ_FAILED:
         case READ_INVALID:

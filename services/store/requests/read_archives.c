@@ -38,13 +38,14 @@ bool read_begin_archive(reads *r, read_request *q, uint64_t deadline_us) {
         return read_advance(r, q, deadline_us);
 }
 
-/* Continues with the next database. unusable: as for archive_source_next(). */
-void read_continue_archive(reads *r, read_request *q, const char *unusable) {
+/* Continues with the next database. */
+void read_continue_archive(reads *r, read_request *q, const char *unusable, bool is_damaged) {
         RQ_CLEANUP(rq_buf_done) rq_buf out = {0};
         registry_release(&q->use);
         const rq_err e = archive_source_next(q->archive, unusable, &out);
         if (e < 0) {
-                read_refuse(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED,
+                read_refuse(r, q, is_damaged ? RQ__REQUEST_FAILED__REASON__DATABASE_DAMAGED
+                                             : RQ__REQUEST_FAILED__REASON__STORE_FAILED,
                             e == RQ_ECORRUPT ? (const char *) out.data : "out of memory");
                 return;
         }

@@ -41,6 +41,7 @@ typedef struct read_request {
         uint64_t survey_index;    /* the other databases are to catch up with it; 0: they don't matter */
         bool in_pool, behind_gate;
         bool asks_router;         /* it concerns more than the default database */
+        bool knows_horizon;       /* its index is as low as the read horizon allows */
         bool ordered;             /* consensus has said what it is to see */
         uint64_t number;
         Rq__Request__Wait waits_for;
@@ -96,6 +97,9 @@ void reads_refuse_waiting(reads *r, Rq__RequestFailed__Reason reason, const char
 /* read_answers.c */
 void reads_send_refusal(reads *r, gateway *gw, uint64_t id, Rq__RequestFailed__Reason reason, const char *text);
 void read_refuse(reads *r, read_request *q, Rq__RequestFailed__Reason reason, const char *text); /* frees it */
+enum { READ_DAMAGE_TEXT_BYTES = 300 };
+const char *read_damage_text(const reads *r, const read_request *q, const char *cause,
+                             char text[static READ_DAMAGE_TEXT_BYTES]);
 void read_send_piece(reads *r, const read_request *q, const result_header *header, rq_bytes json);
 void read_send_whole(reads *r, const read_request *q, const result_header *end, rq_bytes bytes);
 void read_send_event(reads *r, read_request *q, read_event *e);
@@ -107,7 +111,8 @@ bool read_confirm_mirror(reads *r, read_request *q); /* true: its database is cl
 
 /* read_archives.c */
 bool read_begin_archive(reads *r, read_request *q, uint64_t deadline_us);
-void read_continue_archive(reads *r, read_request *q, const char *unusable);
+/* unusable: as for archive_source_next(). is_damaged: that is why the database at hand has failed, if it has. */
+void read_continue_archive(reads *r, read_request *q, const char *unusable, bool is_damaged);
 void reads_cancel_archives(reads *r);
 
 #endif

@@ -5,11 +5,12 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "disk/damage.h"
 
 /* After so long without a word of consensus, level none is served anyway. */
 enum { ALONE_US = 3 * 1000 * 1000 };
 
-static const char damaged_text[] = "this node cannot use the database: see the log of rq-store";
+static const char unusable_text[] = "it cannot be used: see the log of rq-store";
 
 static read_request *of_wait(wait_item *item) { return RQ_LIST_ENTRY(item, read_request, wait); }
 static read_request *of_index_node(rq_list *node) { return of_wait(RQ_LIST_ENTRY(node, wait_item, by_index)); }
@@ -23,6 +24,15 @@ static bool checks_readiness(const read_request *q) {
 
 static bool may_be_lowered(const read_request *q) {
         return q->waits_for == RQ__REQUEST__WAIT__VISIBLE || checks_readiness(q);
+}
+
+/* Whether the database's writer has met a damaged page, and applies nothing more. */
+static bool is_stalled(const reads *r, uint64_t number) {
+        const database *d = registry_running(r->registry, number);
+        apply_status status = {0};
+        if (d != NULL && damage_get(files_damage(d->files), NULL) != DAMAGE_NONE)
+                apply_thread_status(d->writer, &status);
+        return status.condition == APPLY_DAMAGED;
 }
 
 /* Returns true. */
@@ -44,10 +54,15 @@ static uint64_t gated(const reads *r, const read_request *q, uint64_t index) {
 /* For a reason that concerns only the request's database. Returns false. */
 static bool refuse_database(reads *r, read_request *q, Rq__RequestFailed__Reason reason, const char *text) {
         if (q->archive != NULL)
-                read_continue_archive(r, q, text);
+                read_continue_archive(r, q, text, reason == RQ__REQUEST_FAILED__REASON__DATABASE_DAMAGED);
         else
                 read_refuse(r, q, reason, text);
         return false;
+}
+
+static bool refuse_damaged(reads *r, read_request *q, const char *cause) {
+        char text[READ_DAMAGE_TEXT_BYTES];
+        return refuse_database(r, q, RQ__REQUEST_FAILED__REASON__DATABASE_DAMAGED, read_damage_text(r, q, cause, text));
 }
 
 /* --- the survey: whether the other databases have caught up (docs/internals/reads.md#readiness) ------------------- */
@@ -85,11 +100,12 @@ static void on_use_event(database_use *use, use_event event) {
                 return;
         }
         if (event == USE_NEWS && (q->wait.in != &r->waits[WAIT_DATABASE] ||
-                                  (!registry_is_applied(use, q->wait.index) && registry_blocked_by(use) == RQ_OK)))
+                                  (!registry_is_applied(use, q->wait.index) && registry_blocked_by(use) == RQ_OK &&
+                                   !is_stalled(r, q->database))))
                 return;
         wait_applied_remove(q->wait.in, &q->wait);
         if (event == USE_FAILED)
-                (void) refuse_database(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
+                (void) refuse_damaged(r, q, unusable_text);
         else
                 (void) read_advance(r, q, q->wait.deadline_us);
 }
@@ -108,7 +124,7 @@ static bool begin_use(reads *r, read_request *q) {
         if (e == RQ_ENOENT)
                 read_refuse(r, q, RQ__REQUEST_FAILED__REASON__NO_DATABASE, "no such database");
         else if (e == RQ_EIO)
-                return refuse_database(r, q, RQ__REQUEST_FAILED__REASON__STORE_FAILED, damaged_text);
+                return refuse_damaged(r, q, unusable_text);
         else if (e < 0)
                 return refuse_database(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED, "out of memory");
         return e >= 0;
@@ -127,13 +143,33 @@ static bool wait_for_database(reads *r, read_request *q, uint64_t index, uint64_
         return wait_for(r, q, WAIT_DATABASE, index, deadline_us);
 }
 
+/* The database will not reach the index before its repair. But the read horizon may show that no client has seen the
+ * stalled write. That isn't known of a write from before the start, which may have been applied then. */
+static bool wait_for_stalled(reads *r, read_request *q, uint64_t index, uint64_t deadline_us) {
+        const bool is_from_before = !registry_is_applied(&q->use, gated(r, q, 0));
+        if (may_be_lowered(q) && !q->knows_horizon && !is_from_before &&
+            registry_is_applied(&q->use, q->job.query->min_index))
+                return wait_for(r, q, WAIT_DATABASE, index, deadline_us);
+        return refuse_damaged(r, q, "a write that this read must see has met a damaged page; level=none reads the "
+                                    "state before it");
+}
+
+/* A stalled database doesn't make the node unready. Level none is served from what is here, as on a full disk. */
+static bool needs_no_stalled_write(const read_request *q) {
+        return q->survey_index != 0 ||
+               (!q->ordered && q->archive == NULL && q->reads->alone_at_us != UINT64_MAX &&
+                registry_is_applied(&q->use, q->index > q->database ? q->index : q->database));
+}
+
 /* No read runs before the entry that created its database. */
 static bool advance_in_database(reads *r, read_request *q, uint64_t index, uint64_t deadline_us) {
         if (q->use.slot == NULL && !begin_use(r, q))
                 return false;
         if (index < q->database)
                 index = q->database;
-        const bool is_applied = registry_is_applied(&q->use, index);
+        bool is_applied = registry_is_applied(&q->use, index);
+        if (!is_applied && is_stalled(r, q->database) && !(is_applied = needs_no_stalled_write(q)))
+                return wait_for_stalled(r, q, index, deadline_us);
         if (q->survey_index != 0 && is_applied && begin_survey(r, q, index, deadline_us))
                 return true;
         database *d = is_applied ? registry_enter(&q->use) : NULL;
@@ -283,6 +319,7 @@ static uint64_t lowered_index(const read_request *q, const reads_horizon *h) {
 }
 
 void reads_lower(reads *r, const reads_horizon *h) {
+        const bool is_final = is_stalled(r, h->database);
         wait_applied lowered;
         wait_applied_init(&lowered);
         for (wait_applied *list = &r->waits[WAIT_DATABASE]; list <= &r->waits[WAIT_SURVEY]; list++) {
@@ -290,9 +327,10 @@ void reads_lower(reads *r, const reads_horizon *h) {
                         read_request *q = of_index_node(node);
                         next = node->next;
                         if (!awaits_horizon(q, h->database, h->after) || q->number > h->until ||
-                            lowered_index(q, h) >= q->index)
+                            (lowered_index(q, h) >= q->index && !is_final))
                                 continue;
-                        q->index = lowered_index(q, h);
+                        q->knows_horizon = true;
+                        q->index = lowered_index(q, h) < q->index ? lowered_index(q, h) : q->index;
                         wait_applied_remove(list, &q->wait);
                         wait_applied_add(&lowered, &q->wait, 0, q->wait.deadline_us);
                 }

@@ -326,7 +326,7 @@ static void on_events(void *arg) {
                         read_send_event(r, q, e);
                 if (continues) {
                         leave_pool(r, q);
-                        read_continue_archive(r, q, NULL);
+                        read_continue_archive(r, q, NULL, q->job.archive->is_damaged);
                 } else if (e->kind != READ_PIECE) {
                         rq_histogram_add(&r->took, 1000 * (rq_clock_mono_us() - q->job.asked_us));
                         leave_pool(r, q);

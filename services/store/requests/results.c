@@ -179,7 +179,23 @@ static void send_now(results *r, gateway *gw, uint64_t owner, uint64_t request_i
         } while (!header.last);
 }
 
+/* The outcome is unknown: without another node, the write is applied only if the database is salvaged. */
+static void say_stalled(results *r, const apply_output *out) {
+        for (const apply_result *result = out->results; result < out->results + out->count; result++) {
+                gateway *gw = gateways_find(r->gateways, &result->gateway);
+                if (gw == NULL)
+                        continue;
+                r->stats.refused++;
+                send_failed(gw->link, result->request_id, RQ__REQUEST_FAILED__OUTCOME__UNKNOWN,
+                            RQ__REQUEST_FAILED__REASON__DATABASE_DAMAGED, result->index, (const char *) out->json.data);
+        }
+}
+
 void results_deliver(results *r, uint64_t owner, apply_output *out) {
+        if (out->is_stalled) {
+                say_stalled(r, out);
+                return;
+        }
         for (size_t i = 0; i < out->count; i++) {
                 apply_result *result = &out->results[i];
                 int fd = RQ_TAKE(result->spill_fd, -1);

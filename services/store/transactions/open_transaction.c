@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/rng.h"
+#include "disk/damage.h"
 #include "execute/crash.h"
 #include "execute/temporaries.h"
 #include "record.h"
@@ -50,7 +51,7 @@ rq_err open_transaction_new(files *f, const applier *a, atomic_uint *held_count,
                 return r;
         const entry_home home = {
                 .failure = failure, .set_clock = set_clock, .arg = t->view, .is_view = true,
-                .extensions = files_extensions(f),
+                .extensions = files_extensions(f), .damage = files_damage(f),
         };
         t->prepared = true;
         r = entry_context_init_at(&t->context, view_connection(t->view), &home, &t->nothing, &options);
@@ -157,7 +158,7 @@ bool open_transaction_rest(open_transaction *t) {
         open_transaction_roll_back(t);
         json_begin(t->context.json, &none); /* this frees its last answer, if that was large */
         /* Of a large statement SQLite keeps as much as we do, in the text of an error. */
-        return !t->suspect && t->entry.capacity <= KEPT_BYTES;
+        return !t->suspect && !damage_was_met(false) && t->entry.capacity <= KEPT_BYTES;
 }
 
 static rq_err start_on_view(open_transaction *t) {
@@ -375,6 +376,8 @@ static bool charge_savepoints(open_transaction *t) {
 
 static transaction_outcome outcome_of_step(open_transaction *t, const Rq__Request *query, uint64_t seed) {
         const bool stopped = atomic_load(t->stop), late = rq_clock_mono_us() >= t->deadline_us;
+        if (damage_was_met(false))
+                return break_off(t, "the transaction was rolled back: it has met a damaged page");
         if (stopped || t->gave_up) {
                 open_transaction_roll_back(t);
                 return TRANSACTION_STOPPED;

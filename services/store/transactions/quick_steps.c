@@ -3,6 +3,7 @@
 
 #include "changes/sqlite_rows.h"
 #include "core/sql_start.h"
+#include "disk/damage.h"
 #include "disk/vfs.h"
 #include "sqlite/sqlite_memory.h"
 
@@ -67,7 +68,7 @@ static bool execute_within_bounds(open_transaction *t, const Rq__Request *query)
         open_transaction_execute(t, query, &(step_io) { .stop = &never, .send = send_nothing, .timeout_us = TRY_US,
                                                         .counting = COUNT_TRY });
         const bool done = !vfs_hasty_end() && !t->run.failed && t->run.error >= 0 && !t->gave_up && t->over == NULL &&
-                          !json_failed(t->context.json) && request_run_is_open(&t->run);
+                          !json_failed(t->context.json) && !damage_was_met(false) && request_run_is_open(&t->run);
         sqlite_memory_limit(0);
         statements_trusted_end(t->context.statements, !done);
         t->deadline_us = UINT64_MAX;

@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "database/integrity.h"
+#include "disk/damage.h"
 #include "disk/free_room.h"
 #include "disk/image.h"
 #include "disk/pin.h"
@@ -13,9 +14,17 @@
 
 enum { STEPS_TO_LOOK = 1000 };
 
+static const char damaged[] = "it is damaged: ";
+
 static void note(held_state *h, const char *what, const char *why) {
+        const bool has_met_damage = damage_was_met(true) && what[0] != '\0';
         if (h->error[0] != '\0')
                 return;
+        h->is_damaged = has_met_damage || what == damaged;
+        if (has_met_damage) {
+                what = damaged;
+                why = "a page doesn't match its checksum, or cannot be read";
+        }
         (void) snprintf(h->error, sizeof h->error, "%.40s%.150s", what, why);
         for (char *c = h->error; *c != '\0'; c++) /* SQLite's findings have several lines */
                 if ((unsigned char) *c < ' ')
@@ -25,6 +34,7 @@ static void note(held_state *h, const char *what, const char *why) {
 static void end_snapshot(held_state *h) { (void) sqlite3_close(RQ_TAKE(h->snapshot, NULL)); }
 
 void held_state_open(held_state *h, files *f, const store_state *state) {
+        (void) damage_was_met(true);
         *h = (held_state) { .index = state->index };
         settings_set(&h->settings, DB_SETTING_FOREIGN_KEYS,
                      foreign_keys_enforced(state->foreign_keys, files_foreign_keys(f)));
@@ -58,13 +68,14 @@ void held_state_check(held_state *h, const atomic_bool *stop) {
         char damage[INTEGRITY_DAMAGE_BYTES];
         if (h->snapshot == NULL)
                 return;
+        (void) damage_was_met(true);
         sqlite3_progress_handler(h->snapshot, STEPS_TO_LOOK, on_progress, (void *) (uintptr_t) stop);
         const int code = integrity_check_quickly(h->snapshot, damage) & 0xff;
         sqlite3_progress_handler(h->snapshot, 0, NULL, NULL);
-        if (code == SQLITE_OK && damage[0] != '\0')
-                note(h, "it is damaged: ", damage);
+        if (damage_was_met(false) || (code == SQLITE_OK && damage[0] != '\0'))
+                note(h, damaged, damage);
         else if (code != SQLITE_OK && code != SQLITE_ERROR)
-                note(h, code == SQLITE_CORRUPT ? "it is damaged: " : "it cannot be checked: ", sqlite3_errstr(code));
+                note(h, code == SQLITE_CORRUPT ? damaged : "it cannot be checked: ", sqlite3_errstr(code));
 }
 
 /* A backup may keep a copy of each database, and must leave descriptors for those that are open. A new descriptor is

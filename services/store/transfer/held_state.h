@@ -15,6 +15,7 @@ typedef struct held_state {
         uint64_t index, bytes;
         database_settings settings;      /* those that the catalog doesn't store */
         char error[ARCHIVE_ERROR_BYTES]; /* the first one; "": none */
+        bool is_damaged;                 /* that is the error */
 } held_state;
 
 /* Holds the last commit, which `state` describes. */

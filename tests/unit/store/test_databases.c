@@ -394,7 +394,7 @@ static void test_a_lost_directory_is_not_taken_for_an_empty_database(void **stat
         assert_int_equal(node_stop(n), 0);
         assert_int_equal(nftw(path_of(n, a), node_remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
         start_again(n);
-        node_assert_refused(n, read_of(n, a, "SELECT v FROM t"), RQ__REQUEST_FAILED__REASON__STORE_FAILED);
+        node_assert_refused(n, read_of(n, a, "SELECT v FROM t"), RQ__REQUEST_FAILED__REASON__DATABASE_DAMAGED);
         (void) append_to(n, a, "UPDATE t SET v = 5");
         const uint64_t index = n->last_index;
         assert_int_equal(write_to(n, b, "UPDATE t SET v = 3"), ERROR_NONE);
