@@ -34,6 +34,17 @@ void outcome_marks_add(outcome_marks *marks, outcome_mark mark) {
         marks->v[marks->count++] = mark;
 }
 
+void outcome_marks_insert(outcome_marks *marks, outcome_mark mark) {
+        uint64_t known;
+        const bool is_new = !outcome_marks_find(marks, mark.index, &known);
+        if (is_new && marks->count == OUTCOME_MARKS_MAX)
+                outcome_marks_drop_first(marks, 1);
+        const size_t place = place_of(marks, mark.index);
+        if (is_new)
+                memmove(marks->v + place + 1, marks->v + place, (marks->count++ - place) * sizeof marks->v[0]);
+        marks->v[place] = mark;
+}
+
 bool outcome_marks_find(const outcome_marks *marks, uint64_t index, uint64_t *ret_hash) {
         const size_t place = place_of(marks, index);
         if (place == marks->count || marks->v[place].index != index)

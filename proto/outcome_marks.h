@@ -32,6 +32,8 @@ bool outcome_mark_is_due(uint64_t index, uint64_t clock_us, uint64_t previous_cl
 /* What was known from mark.index on is forgotten: the node has gone back. When
  * full, the oldest makes room. */
 void outcome_marks_add(outcome_marks *marks, outcome_mark mark);
+/* Like outcome_marks_add(), but later marks stay. Digests of different databases finish in any order. */
+void outcome_marks_insert(outcome_marks *marks, outcome_mark mark);
 bool outcome_marks_find(const outcome_marks *marks, uint64_t index, uint64_t *ret_hash);
 void outcome_marks_drop_first(outcome_marks *marks, size_t count);
 

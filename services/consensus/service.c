@@ -145,6 +145,7 @@ consensus *consensus_free(consensus *c) {
         node->tls = rq_tls_free(node->tls);
         iteration_done(&c->iteration);
         parts_done(&c->parts);
+        repair_report_done(&node->store.report);
         free(node->gateways);
         if (node->arena != NULL)
                 node->arena = rq_arena_free(node->arena);

@@ -123,6 +123,18 @@ static void fuzz_starts(rq_bytes in) {
         rq_buf_done(&content);
 }
 
+static void fuzz_repairs(rq_bytes in) {
+        peer_repairs repairs;
+        repair_report report;
+        rq_buf again = {0};
+        (void) peer_repairs_decode(in, (rq_bytes) {0}, &repairs);
+        if (repair_report_decode(in, &report) < 0)
+                return;
+        rq_assert(repair_report_encode(&report, &again) == RQ_OK && again.size == in.size);
+        rq_buf_done(&again);
+        repair_report_done(&report);
+}
+
 /* PROFILE and OUTCOMES have bodies of the same size. */
 static void fuzz_outcomes(rq_bytes in) {
         static uint8_t again[PEER_OUTCOMES_BYTES], marks[PEER_OUTCOMES_MARKS_MAX * PEER_OUTCOMES_MARK_BYTES];
@@ -132,6 +144,7 @@ static void fuzz_outcomes(rq_bytes in) {
         peer_refuted refuted;
         uint64_t hash;
         (void) peer_refuted_decode(in, &refuted);
+        fuzz_repairs(in);
         if (in.size < PEER_OUTCOMES_BYTES)
                 return;
         const rq_bytes body = rq_bytes_of(in.data, PEER_OUTCOMES_BYTES),

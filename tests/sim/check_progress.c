@@ -56,8 +56,8 @@ static bool served(world *w) {
 static bool healed(const world *w) {
         bool all = true;
         for (unsigned i = 0; i < w->node_count; i++)
-                all &= !usable(w, w->nodes[i]) || !store_differs(&w->nodes[i]->store.now);
-        return all || w->checks.spread;
+                all &= !usable(w, w->nodes[i]) || !store_differs(w, &w->nodes[i]->store.now);
+        return (all || w->checks.spread) && repairs_are_finished(w);
 }
 
 static bool settled(const world *w) {

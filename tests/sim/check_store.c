@@ -71,16 +71,32 @@ void check_store_died(world *w, const sim_node *n) { w->nodes[n->number]->distur
 /* Only what is wrong is given up; and nobody gets it who needs a database. */
 void check_set_aside(world *w, const sim_node *n) {
         w->checks.set_aside++;
-        if (!n->store.now.odd && n->store.now.corruption == 0 && !w->checks.spread)
+        if (!n->store.now.odd && repairs_corruption(w, &n->store.now) == 0 && !w->checks.spread &&
+            !w->checks.has_sole_source)
                 world_fail(w, "differing",
                            "node %u sets its database aside, in which every entry has come to what it should",
                            n->number);
+}
+
+/* Then the leader has nothing to compare with, and its copy can outvote nobody. */
+static bool is_sole_source(const sim_node *n) {
+        const membership *m = node_members(node_parts(n)->node);
+        for (uint32_t i = 0; i < m->count; i++) {
+                const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
+                if (id != n->id && !m->members[i].witness &&
+                    !snapshot_sends_is_needed(node_parts(n)->snapshot_sends, id))
+                        return false;
+        }
+        return true;
 }
 
 void check_database_offered(world *w, const sim_node *n, const store_state *image, bool is_verified) {
         if (node_is_refuted(n))
                 world_fail(w, "differing",
                            "node %u offers its database, which it knows to differ from that of a majority", n->number);
-        if (is_verified && image->corruption != 0)
+        if (!is_verified || repairs_corruption(w, image) == 0)
+                return;
+        w->checks.has_sole_source |= is_sole_source(n);
+        if (!w->checks.has_sole_source)
                 world_fail(w, "source check", "node %u offers a corrupt database as verified", n->number);
 }

@@ -42,6 +42,7 @@ typedef struct checks {
         uint64_t leader_changes;
         uint64_t installs, rebases;
         uint64_t set_aside;      /* databases */
+        bool has_sole_source;    /* wrong rows were sent while no other member had a usable database */
         bool spread;             /* one that differed, before anybody knew it: who is right isn't known any more */
         uint64_t late_leaders;   /* of them, when the first elections were long over */
         uint64_t witness_terms;  /* in which the witness led */

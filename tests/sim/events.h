@@ -34,6 +34,7 @@ typedef enum event_type {
         EVENT_DUEL,     /* the next step of an aimed fault */
         EVENT_RELIST,   /* preformed.h */
         EVENT_OPERATOR,
+        EVENT_REPAIR,   /* repairs.h */
 } event_type;
 
 typedef struct event {

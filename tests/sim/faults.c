@@ -53,7 +53,7 @@ void faults_choose(world *w) {
         if (w->tuning.obstacles)
                 f->weights[FAULT_ROT] = f->weights[FAULT_WIPE] = 0;
         /* Whoever is right has to stay the majority. */
-        if (w->tuning.differing)
+        if (w->tuning.differing || w->o.mode == WORLD_REPAIR)
                 f->weights[FAULT_ROT] = f->weights[FAULT_WIPE] = f->weights[FAULT_CONFIGURE] = 0;
         /* What a node knows of starts is on its disk, and who the members are doesn't change. */
         if (w->tuning.copies)
@@ -64,6 +64,8 @@ void faults_choose(world *w) {
                 f->weights[FAULT_STORE_WIPE] = 0;
                 f->every_us *= 3;
         }
+        if (w->o.mode == WORLD_REPAIR) /* rows go wrong only while all nodes run */
+                f->every_us *= 5;
         if (w->o.mode == WORLD_WILD) {
                 w->net.loss = world_chance(w, 600) ? world_random(w, 100) : 0;
                 w->net.duplication = world_chance(w, 600) ? world_random(w, 100) : 0;
@@ -184,10 +186,19 @@ bool faults_stores_are_whole(const world *w) {
                 if (w->nodes[i]->held)
                         continue;
                 if (s->checkpoint.applied < s->told_before || s->reopening || s->stuck != 0 ||
-                    s->wanted > s->now.applied)
+                    s->wanted > s->now.applied || s->tenant.is_stopped)
                         return false;
         }
         return true;
+}
+
+bool faults_snapshot_is_due(const world *w) {
+        for (unsigned i = 0; i < w->node_count; i++)
+                for (unsigned k = 0; k < w->node_count && node_runs(w->nodes[i]); k++)
+                        if (w->nodes[i]->seen_role == RAFT_LEADER && k != i &&
+                            snapshot_sends_is_needed(node_parts(w->nodes[i])->snapshot_sends, w->nodes[k]->id))
+                                return true;
+        return false;
 }
 
 /* Beside a witness there is one other database. It must be able to get as far as n's without n. Its log isn't

@@ -46,6 +46,8 @@ void faults_broke(world *w, sim_node *n);
 void faults_wipe(world *w, sim_node *n);
 /* No store has lost its database, or waits for another node's: one that is lost now may have been the only one. */
 bool faults_stores_are_whole(const world *w);
+/* Whether a leader may already have compared its rows for a snapshot. It would not notice later damage. */
+bool faults_snapshot_is_due(const world *w);
 /* Where stores get stuck, the rule of steering.c holds: a leader removes others while its own store has a database, and
  * never itself. */
 bool faults_may_configure(const world *w, const sim_node *leader, const struct membership *target);

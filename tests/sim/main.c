@@ -19,7 +19,7 @@ typedef struct options {
 } options;
 
 static const char *const mode_names[] = { [WORLD_CALM] = "calm", [WORLD_FAULTS] = "faults", [WORLD_WILD] = "wild",
-        [WORLD_DUEL] = "duel", [WORLD_LIFE] = "life" };
+        [WORLD_DUEL] = "duel", [WORLD_LIFE] = "life", [WORLD_REPAIR] = "repair" };
 
 /* Of the seed that is running: for the report when an assertion fails. */
 static world_options current;
@@ -45,7 +45,7 @@ static void on_crash(int number) {
 static int usage(void) {
         (void) fprintf(stderr,
                        "usage: rq-sim [--seed N | --seeds A-B | --forever [--from N]] [--mode "
-                       "faults|wild|duel|life|calm|all]\n"
+                       "faults|wild|duel|life|repair|calm|all]\n"
                        "              [--nodes 3|5|random] [--steps N] [--seconds N] [--trace] [--twice]\n"
                        "              [--last LINES]\n");
         return 2;
@@ -61,7 +61,7 @@ static bool parse_number(const char *text, uint64_t *ret_value) {
 
 static bool parse_mode(const char *text, options *o) {
         o->all_modes = text != NULL && strcmp(text, "all") == 0;
-        for (int i = WORLD_CALM; i <= WORLD_LIFE && text != NULL; i++)
+        for (int i = WORLD_CALM; i <= WORLD_REPAIR && text != NULL; i++)
                 if (strcmp(text, mode_names[i]) == 0) {
                         o->world.mode = (world_mode) i;
                         return true;
@@ -163,6 +163,7 @@ static bool run_one(const options *o, const world_options *world_o, world_result
 typedef struct totals { uint64_t seeds, steps, virtual_us, leaders, messages, writes, reads, horizon_reads, committed,
         restarts, installs, rebases, with_snapshots, set_aside, witnesses, witness_terms;
         uint64_t operations[OPERATIONS_COUNT];
+        uint64_t repaired, wrong_copies, confirmed;
 } totals;
 
 static void print_totals(const totals *t, double seconds) {
@@ -178,7 +179,8 @@ static void print_totals(const totals *t, double seconds) {
                       t->set_aside, t->witnesses, t->witness_terms);
         for (int i = 0; i < OPERATIONS_COUNT; i++)
                 (void) printf("%s%s %" PRIu64, i == 0 ? "operations: " : ", ", operations[i].name, t->operations[i]);
-        (void) printf("\n");
+        (void) printf("\nrepairs: %" PRIu64 ", from a wrong source %" PRIu64 ", confirmed %" PRIu64 "\n", t->repaired,
+                      t->wrong_copies, t->confirmed);
         (void) fflush(stdout);
 }
 
@@ -198,6 +200,9 @@ static void count(totals *t, const world_result *r) {
         t->installs += r->installs;
         t->rebases += r->rebases;
         t->set_aside += r->set_aside;
+        t->repaired += r->repairs.repaired;
+        t->wrong_copies += r->repairs.wrong_copies;
+        t->confirmed += r->repairs.confirmed;
         t->witnesses += r->witnesses;
         t->witness_terms += r->witness_terms;
         t->with_snapshots += r->installs > 0;
@@ -208,7 +213,8 @@ static world_mode mode_of_seed(uint64_t seed) {
                 WORLD_CALM,   WORLD_WILD, WORLD_FAULTS, WORLD_WILD, WORLD_FAULTS, WORLD_DUEL,
                 WORLD_FAULTS, WORLD_DUEL, WORLD_FAULTS, WORLD_WILD, WORLD_LIFE,   WORLD_LIFE,
         };
-        return modes[seed % (sizeof modes / sizeof *modes)];
+        const size_t count = sizeof modes / sizeof *modes;
+        return seed % (2 * count) == count ? WORLD_REPAIR : modes[seed % count]; /* every other calm one */
 }
 
 int main(int argc, char **argv) {

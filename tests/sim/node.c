@@ -72,7 +72,10 @@ void node_describe(const world *w, const sim_node *n, FILE *out) {
                        n->witness ? " witness" : "", n->broken ? " broken" : "", n->held ? " held" : "",
                        n->outside ? " outside" : "", checks_is_member(w, n->id) ? "" : " unlisted",
                        (unsigned long) n->durable, s->up ? "up" : "down", (unsigned long) s->now.applied,
-                       (unsigned long) s->stuck, (unsigned long) s->wanted, store_differs(&s->now) ? ", differs" : "");
+                       (unsigned long) s->stuck, (unsigned long) s->wanted,
+                       store_differs(w, &s->now) ? ", differs" : "");
+        if (s->tenant.is_stopped || s->tenant.source != 0)
+                (void) fprintf(out, ", tenant %s", s->tenant.is_stopped ? "stopped" : "unconfirmed");
         if (!node_runs(n)) {
                 (void) fprintf(out, ", %s\n", n->up ? "in no cluster, or restarting" : "down");
                 return;

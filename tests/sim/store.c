@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/checksum.h"
+#include "database_record.h"
 #include "ports/ports.h"
 
 typedef struct batch_message {
@@ -118,6 +119,7 @@ static void fetch(world *w, sim_node *n) {
         world_trace(w, (trace_record) { .event = TRACE_FETCH, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
                                         .index = body.from_index, .term = body.applied_term });
         port_store_send(w, n, IPC_FETCH, ++s->link.fetch_sent, &body.base, (rq_bytes) {0});
+        repairs_after_fetch(w, n);
         if (s->stuck == 0)
                 return;
         s->link.from_store_us += world_random(w, 10 * LINK_US); /* consensus may respond to FETCH first */
@@ -185,6 +187,8 @@ bool store_take_at_once(world *w, sim_node *n, const ipc_frame *frame) {
                 rq_assert(body != NULL);
                 take_read(w, n, frame->request_id, body->index);
                 rq__read_at__free_unpacked(body, NULL);
+        } else if (frame->type == IPC_RELAY_PEERS) {
+                repairs_on_peers(w, n, frame->body);
         } else if (frame->type == IPC_MISFIT && !node_is_refuted(n) && !n->store.may_misfit &&
                    node_parts(n)->node->store.last_fetch.wanted == 0) {
                 world_fail(w, "store", "node %u: the store at index %lu of term %lu doesn't fit its log: %s", n->number,
@@ -246,6 +250,7 @@ static bool apply(world *w, sim_node *n, const uint8_t *record) {
         record_header header;
         rq_bytes body;
         request_body request;
+        database_record inner;
         rq_err r = record_decode(rq_bytes_of(record, record_peek_bytes(record)), &header, &body);
         rq_assert(r >= 0);
         const bool omitted = is_left_out(s, header.index),
@@ -264,7 +269,10 @@ static bool apply(world *w, sim_node *n, const uint8_t *record) {
                 clients_see(w, header.index);
         store_come_to(w, n, &header, is_write && !omitted ? &request : NULL);
         if (header.kind == RECORD_DIGEST)
-                store_digest(w, n, header.index, body);
+                store_digest(w, n, header.index, DEFAULT_DATABASE, body);
+        else if (header.kind == RECORD_DATABASE && database_record_decode(body, &inner) >= 0 &&
+                 inner.kind == RECORD_DIGEST)
+                store_digest(w, n, header.index, inner.database, inner.body);
         if (is_write && request.node == n->number && request.gateway == n->gateway && header.index > s->told_before)
                 send_result(w, n, request.number, header.index, 0);
         return true;

@@ -74,6 +74,15 @@ typedef struct store_link {
         rq_uuid stream_id;
 } store_link;
 
+/* The named database of repair mode (repairs.h). Its rows are store_state.corruption. */
+typedef struct store_tenant {
+        bool is_stopped;         /* these three survive the machine */
+        raft_id source;          /* as in RepairedCopy; 0: it is no unconfirmed copy */
+        raft_index index;
+        raft_id peers[8];        /* RELAY_PEERS */
+        unsigned peer_count;
+} store_tenant;
+
 typedef struct store {
         store_state now;         /* also survives the process: the runtime folder */
         store_state checkpoint;  /* survives the machine */
@@ -86,6 +95,7 @@ typedef struct store {
         rq_buf reads;            /* store_read: wait for their index */
         uint64_t read_count;
         store_named named[STORE_NAMED];
+        store_tenant tenant;
         store_out out[STORE_OUT_MAX];
         store_in in;
         raft_index told_before; /* as far as it was when the database was lost, if it was: results up to it were told */
@@ -130,9 +140,9 @@ void store_wipe(world *w, sim_node *n);
 typedef struct request_body request_body;
 void store_come_to(world *w, sim_node *n, const record_header *header, const request_body *write);
 void store_set_aside(world *w, sim_node *n, raft_index index, uint64_t own, uint64_t majority);
-void store_digest(world *w, sim_node *n, raft_index index, rq_bytes entry);
+void store_digest(world *w, sim_node *n, raft_index index, uint64_t database, rq_bytes entry);
 void store_report(world *w, sim_node *n); /* APPLIED */
-bool store_differs(const store_state *s); /* from what the log says */
+bool store_differs(const world *w, const store_state *s); /* from what the log says */
 
 /* Long writes, and the read horizon (store_horizon.c). */
 uint64_t store_long_write_us(world *w, const sim_node *n, const driver_batch *batch, uint32_t count);

@@ -2,12 +2,11 @@
  * seeds some writes come to something else on one node, as with another processor: to another value, and every other
  * time the write itself says something else, too. */
 #include "base/assert.h"
-#include "base/assert.h"
 #include "base/checksum.h"
 #include "digest_entry.h"
 #include "ports/ports.h"
 
-enum { MARK_ENTRIES = 16, ODD_WRITES = 24, RESTART_US = 5000 };
+enum { MARK_ENTRIES = 16, MARKED_DATABASES = 3, ODD_WRITES = 24, RESTART_US = 5000 };
 
 static uint64_t dice_of(const world *w, uint64_t request) { return rq_hash_mix(w->o.seed + 1, request); }
 
@@ -17,15 +16,15 @@ static bool comes_out_odd(const world *w, const sim_node *n, uint64_t request) {
                dice_of(w, request) % ODD_WRITES == 0;
 }
 
-static uint64_t content_of(const store_state *s) {
-        uint64_t hash = 1 + s->corruption;
+static uint64_t content_of(const world *w, const store_state *s, uint64_t database) {
+        uint64_t hash = 1 + (w->o.mode != WORLD_REPAIR || database == TENANT ? repairs_corruption(w, s) : 0);
         for (size_t i = 0; i < STORE_REGISTERS; i++)
                 hash = rq_hash_mix(hash, s->registers[i]);
         return hash | 1;
 }
 
-bool store_differs(const store_state *s) {
-        bool differs = s->outcomes_differ || s->corruption != 0;
+bool store_differs(const world *w, const store_state *s) {
+        bool differs = s->outcomes_differ || repairs_corruption(w, s) != 0;
         for (size_t i = 0; i < STORE_REGISTERS; i++)
                 differs |= (s->registers[i] & STORE_ODD_VALUE) != 0;
         return differs;
@@ -44,17 +43,24 @@ void store_come_to(world *w, sim_node *n, const record_header *header, const req
                 }
         }
         s->now.outcomes = rq_hash_mix(s->now.outcomes, said);
-        if (w->tuning.compares && header->index % MARK_ENTRIES == 0)
-                outcome_marks_add(&s->marks, (outcome_mark) { .index = header->index, .hash = s->now.outcomes });
+        const bool is_of_tenant = w->o.mode == WORLD_REPAIR && header->index % MARKED_DATABASES == TENANT;
+        /* In half of the seeds, only a comparison of rows finds a wrong tenant. */
+        const uint64_t error = is_of_tenant && w->o.seed % 2 == 0 ? repairs_corruption(w, &s->now) : 0;
+        if (w->tuning.compares && header->index % MARK_ENTRIES == 0 && !(is_of_tenant && s->tenant.is_stopped))
+                outcome_marks_add(&s->marks, (outcome_mark) { header->index, s->now.outcomes ^ error });
 }
 
-/* The whole database is one piece. */
-void store_digest(world *w, sim_node *n, raft_index index, rq_bytes entry) {
+/* Each database is one piece. */
+void store_digest(world *w, sim_node *n, raft_index index, uint64_t database, rq_bytes entry) {
         Rq__Digest body = RQ__DIGEST__INIT;
         digest_entry asked;
         rq_assert(digest_entry_decode(entry, &asked) >= 0);
+        if (database == TENANT && n->store.tenant.is_stopped)
+                return;
         body.index = index;
-        body.hash = content_of(&n->store.now);
+        body.database = database;
+        body.next_database = w->o.mode == WORLD_REPAIR && database < TENANT ? TENANT : 0;
+        body.hash = content_of(w, &n->store.now, database);
         body.rows = 1;
         body.end = true;
         body.tag = asked.tag;
@@ -69,6 +75,7 @@ void store_report(world *w, sim_node *n) {
         Rq__Applied body = RQ__APPLIED__INIT;
         body.applied_index = s->now.applied;
         body.checkpoint_index = w->tuning.compaction ? s->checkpoint.applied : 0;
+        body.taken_index = w->o.mode == WORLD_REPAIR ? s->now.applied : 0; /* the store has a catalog */
         body.marks = pointers;
         for (size_t i = 0; i < s->marks.count && body.n_marks < MARKS_MAX; i++) {
                 if (s->marks.v[i].index <= s->marks_told)
@@ -77,7 +84,7 @@ void store_report(world *w, sim_node *n) {
                 rq__outcome_mark__init(mark);
                 mark->index = s->marks_told = s->marks.v[i].index;
                 mark->hash = s->marks.v[i].hash;
-                mark->database = mark->index % 3; /* the one running hash is spread over three databases */
+                mark->database = mark->index % MARKED_DATABASES; /* they share the one running hash */
                 body.n_marks++;
         }
         world_trace(w, (trace_record) { .event = TRACE_APPLIED, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
@@ -91,11 +98,15 @@ static bool has_said(const store *s, raft_index index, uint64_t hash) {
                (outcome_marks_find(&s->digests, index, &found) && found == hash);
 }
 
-/* The process ends, and the next one begins with nothing. */
+/* Without a catalog the process ends, and the next one begins with nothing. */
 void store_set_aside(world *w, sim_node *n, raft_index index, uint64_t own, uint64_t majority) {
         if (n->store.reopening || own == majority || !has_said(&n->store, index, own))
                 return;
         check_set_aside(w, n);
+        if (w->o.mode == WORLD_REPAIR) {
+                repairs_stop_tenant(w, n);
+                return;
+        }
         store_die(w, n, false);
         store_lose(w, n, index, "its database is set aside");
         n->store.cured = true;

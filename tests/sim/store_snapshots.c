@@ -97,7 +97,7 @@ static void try_open(world *w, sim_node *n, store_out *o) {
                                                                                              : RETRY_US);
                 return;
         }
-        if (s->reopening) {
+        if (s->reopening || s->tenant.is_stopped) {
                 plan_pump(w, n, o, RETRY_US);
                 return;
         }
@@ -262,6 +262,8 @@ void store_on_swap(world *w, sim_node *n, const event *e) {
             s->now.applied > s->told_before) /* who is stuck may get an older one */
                 s->told_before = s->now.applied;
         s->now = s->checkpoint = s->in.image;
+        s->tenant.is_stopped = false;
+        s->tenant.source = 0;
         s->wanted = 0;
         s->reopening = true;
         s->asked = false;
@@ -363,6 +365,12 @@ void store_on_frame(world *w, sim_node *n, const event *e) {
         case IPC_VISIBLE:
                 store_on_visible(w, n, f->request_id, body);
                 break;
+        case IPC_RELAY:
+                repairs_on_relay(w, n, body, payload);
+                break;
+        case IPC_COPY_CONFIRMED:
+                repairs_on_confirmed(w, n, body);
+                break;
         case IPC_RESEED: {
                 Rq__Reseed *m = rq__reseed__unpack(NULL, body.size, body.data);
                 rq_assert(m != NULL);
@@ -389,6 +397,8 @@ void store_lose(world *w, sim_node *n, raft_index wanted, const char *note) {
         if (s->now.applied > s->told_before)
                 s->told_before = s->now.applied;
         s->wanted = wanted;
+        s->tenant.is_stopped = false;
+        s->tenant.source = 0;
         s->now = s->checkpoint = (store_state) {0};
         s->may_misfit = true;
         world_trace(w, (trace_record) {

@@ -114,6 +114,13 @@ static void tune(world *w) {
                 t->body_bytes = (unsigned) one_of(w, (const uint64_t[]) { 200, 8000, 30000 }, 3);
                 t->obstacles = t->differing = false;
         }
+        if (w->o.mode == WORLD_REPAIR) {
+                t->pace = world_chance(w, 500) ? 10 : 50;
+                t->clients = 1 + t->clients % 4;
+                t->think_us = thinks[1 + world_random(w, 2)];
+                t->compares = true;
+                t->obstacles = t->differing = t->long_writes = false;
+        }
         if (w->o.mode != WORLD_DUEL)
                 return;
         t->heartbeat_us = one_of(w, heartbeats, 2);
@@ -174,6 +181,7 @@ static void build(world *w) {
         clients_start(w);
         faults_start(w);
         copies_start(w);
+        repairs_start(w);
         if (w->o.mode == WORLD_DUEL)
                 duels_start(w);
 }
@@ -230,6 +238,7 @@ static void handle(world *w, const event *e) {
         case EVENT_COPY: copies_on_copy(w); break;
         case EVENT_RELIST: preformed_on_tick(w); break;
         case EVENT_OPERATOR: operator_on_tick(w); break;
+        case EVENT_REPAIR: repairs_on_tick(w); break;
         case EVENT_HEAL_CUT: faults_on_heal_cut(w, e); break;
         case EVENT_HEAL_DISK: faults_on_heal_disk(w, e); break;
         case EVENT_TIMEOUT: net_on_timeout(w, e); break;
@@ -267,6 +276,7 @@ static world_result result_of(const world *w) {
                 .committed = checks_commit(w), .installs = w->checks.installs, .rebases = w->checks.rebases,
                 .set_aside = w->checks.set_aside, .witnesses = w->tuning.witness,
                 .witness_terms = w->checks.witness_terms, .horizon_reads = w->clients.horizon_reads,
+                .repairs = w->repairs,
         };
         memcpy(r.operations, w->operator.counts, sizeof r.operations);
         memcpy(r.failure, w->failure, sizeof r.failure);

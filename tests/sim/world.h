@@ -13,6 +13,7 @@
 #include "net.h"
 #include "node.h"
 #include "operator.h"
+#include "repairs.h"
 #include "trace.h"
 
 enum { WORLD_NODES_MAX = 8 };
@@ -24,6 +25,7 @@ typedef enum world_mode {
         WORLD_WILD,    /* also single messages get lost, doubled, late by any time; disks rot without a limit */
         WORLD_DUEL,    /* few faults by chance, many that are aimed at who leads: duels.h */
         WORLD_LIFE,    /* from empty disks on, with an operator: operator.h */
+        WORLD_REPAIR,  /* as WORLD_FAULTS, while one named database is damaged and repaired: repairs.h */
 } world_mode;
 
 typedef struct world_options {
@@ -80,6 +82,7 @@ typedef struct world {
         duels duels;
         copies copies;
         operator operator;
+        repairs repairs;
         checks checks;
         bool healed;             /* no more faults: everything gets better */
         bool failed;
@@ -95,6 +98,7 @@ typedef struct world_result {
         uint64_t witnesses, witness_terms; /* runs with one; terms in which it led */
         uint64_t horizon_reads;     /* served at the read horizon, before their commit index was applied */
         uint64_t set_aside;         /* databases that differed */
+        repairs repairs;
         unsigned operations[OPERATIONS_COUNT];
 } world_result;
 

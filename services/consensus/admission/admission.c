@@ -1,5 +1,6 @@
 #include "admission/admission.h"
 
+#include "admission/damaged.h"
 #include "admission/features.h"
 #include "admission/witness_limits.h"
 #include "base/assert.h"
@@ -11,7 +12,6 @@ enum { MEMBER_TEXT_MAX = 200 };
 
 struct admission {
         node_context *node;
-        const struct damaged *damaged;
         struct disk_space *disk_space;
         const struct late_node *late_node;
         const struct left_behind *left_behind;
@@ -122,7 +122,7 @@ static bool admits_entry(struct admission *a, uint8_t kind, rq_bytes body, refus
 }
 
 static bool database_admits(const struct admission *a, const admission_write *write, refusal *ret_refusal) {
-        if (!damaged_admits(a->damaged, write->database, (uint8_t) write->kind, write->body, ret_refusal))
+        if (!damaged_admits(a->node, write->database, (uint8_t) write->kind, write->body, ret_refusal))
                 return false;
         if (write->database == DEFAULT_DATABASE)
                 return true;
@@ -160,12 +160,11 @@ bool admission_admits_forwarded(struct admission *a, const driver_forward *forwa
                admits_entry(a, database_record_inner_kind(forward->kind, forward->body), forward->body, ret_refusal);
 }
 
-rq_err admission_init(struct admission *a, node_context *node, const struct damaged *damaged,
-                      struct disk_space *disk_space, const struct late_node *late_node,
-                      const struct left_behind *left_behind, const struct roster *roster, const struct safety *safety,
-                      const struct size_limits *size_limits, const struct storage *storage) {
+rq_err admission_init(struct admission *a, node_context *node, struct disk_space *disk_space,
+                      const struct late_node *late_node, const struct left_behind *left_behind,
+                      const struct roster *roster, const struct safety *safety, const struct size_limits *size_limits,
+                      const struct storage *storage) {
         a->node = node;
-        a->damaged = damaged;
         a->disk_space = disk_space;
         a->late_node = late_node;
         a->left_behind = left_behind;

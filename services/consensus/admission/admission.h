@@ -6,7 +6,7 @@
  *   the node is a member, and can follow      x          x
  *   it has space to return the result         x                 disk_space.h
  *   all members support the entry             x          x      features.h, membership/roster.h
- *   its copy of the database is usable        x                 damaged.h
+ *   its copy of the database takes writes     x                 damaged.h
  *   the database is within its size limit     x                 size_limits.h
  *   the store matches the log                 x          x
  *   the witness could take the entry          x          x      witness_limits.h
@@ -16,7 +16,6 @@
 #ifndef RQ_CONSENSUS_ADMISSION_H
 #define RQ_CONSENSUS_ADMISSION_H
 
-#include "admission/damaged.h"
 #include "admission/disk_space.h"
 #include "admission/refusal.h"
 #include "admission/size_limits.h"
@@ -29,10 +28,10 @@
 
 struct admission;
 extern const part admission_part;
-rq_err admission_init(struct admission *a, node_context *node, const struct damaged *damaged,
-                      struct disk_space *disk_space, const struct late_node *late_node,
-                      const struct left_behind *left_behind, const struct roster *roster, const struct safety *safety,
-                      const struct size_limits *size_limits, const struct storage *storage);
+rq_err admission_init(struct admission *a, node_context *node, struct disk_space *disk_space,
+                      const struct late_node *late_node, const struct left_behind *left_behind,
+                      const struct roster *roster, const struct safety *safety, const struct size_limits *size_limits,
+                      const struct storage *storage);
 
 typedef struct admission_write {
         uint32_t kind;     /* as the client sent it: not wrapped in RECORD_DATABASE */

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "catalog.h"
+#include "compare/damage_list.h"
 #include "compare/digest_cursor.h"
 #include "digest_entry.h"
 #include "log/log.h"
@@ -42,10 +43,11 @@ typedef struct difference {
         raft_id nodes[MEMBERSHIP_COUNT_MAX];
 } difference;
 
-struct comparison {
+typedef struct run {
         node_context *node;
         const struct divergence *divergence;
 
+        comparison_scope scope;
         comparison_state state;
         const char *problem;            /* with FAILED */
         uint64_t tag, began_us, ended_us;
@@ -57,7 +59,11 @@ struct comparison {
         raft_index index;               /* of its entry, from this node's store; 0: not known yet */
         uint64_t hash, rows, bytes, took_us;
         bool is_lost;                   /* the store doesn't know where its database continues */
+        bool is_damaged;                /* this node's database, by its digest */
         table_name name;
+        /* The database at hand. */
+        outcomes_set damaged;
+        outcomes_set doubtful;          /* these members are damaged, or have left out a piece */
         /* What came out so far. */
         table_name last_name;
         uint64_t databases, tables, all_rows, all_bytes, unread;
@@ -65,24 +71,25 @@ struct comparison {
         size_t silent_count, difference_count, more_differences;
         raft_id silent[MEMBERSHIP_COUNT_MAX];
         difference differences[DIFFERENCES_MAX];
+        damage_list damage;
+        raft_id better_copy;            /* see comparison_better_copy() */
+} run;
+
+struct comparison {
+        run runs[COMPARISON_SCOPES];
 };
 
-static void end(struct comparison *p, const char *problem) {
+static void end(run *p, const char *problem) {
         p->state = problem == NULL ? COMPARISON_DONE : COMPARISON_FAILED;
         p->problem = problem;
         p->ended_us = rq_clock_mono_us();
 }
 
-void comparison_begin(struct comparison *p) {
-        if (p->state != COMPARISON_RUNS)
-                comparison_restart(p);
-}
-
-void comparison_restart(struct comparison *p) {
+static void restart(run *p, comparison_scope scope) {
         rq_buf_done(&p->from);
         rq_buf_done(&p->next);
-        *p = (struct comparison) { .node = p->node, .divergence = p->divergence, .state = COMPARISON_RUNS,
-                                   .bytes_max = PIECE_BYTES, .began_us = rq_clock_mono_us() };
+        *p = (run) { .node = p->node, .divergence = p->divergence, .scope = scope, .state = COMPARISON_RUNS,
+                     .bytes_max = PIECE_BYTES, .began_us = rq_clock_mono_us() };
         do
                 rq_random_bytes(&p->tag, sizeof p->tag);
         while (p->tag == 0);
@@ -94,7 +101,21 @@ void comparison_restart(struct comparison *p) {
         node_wake(p->node);
 }
 
-void comparison_on_digest(struct comparison *p, const Rq__Digest *said, rq_bytes next) {
+void comparison_restart(struct comparison *c) { restart(&c->runs[COMPARISON_OF_ALL], COMPARISON_OF_ALL); }
+
+void comparison_begin(struct comparison *c) {
+        if (c->runs[COMPARISON_OF_ALL].state != COMPARISON_RUNS)
+                comparison_restart(c);
+}
+
+void comparison_restart_one(struct comparison *c, uint64_t database) {
+        run *p = &c->runs[COMPARISON_OF_ONE];
+        restart(p, COMPARISON_OF_ONE);
+        if (digest_cursor_set(&p->from, database) < 0)
+                end(p, "out of memory");
+}
+
+static void take_digest(run *p, const Rq__Digest *said, rq_bytes next) {
         if (p->state != COMPARISON_RUNS || said->tag != p->tag || p->asked_us == 0 || p->index != 0)
                 return;
         if (digest_cursor_advance(&p->next, said, next) < 0) {
@@ -106,11 +127,17 @@ void comparison_on_digest(struct comparison *p, const Rq__Digest *said, rq_bytes
         p->rows = said->rows;
         p->bytes = said->bytes;
         p->took_us = said->took_us;
-        p->is_lost = !said->end && next.size == 0;
+        p->is_damaged = said->damage[0] != '\0';
+        p->is_lost = !said->end && next.size == 0 && !p->is_damaged;
         p->name.number = said->database;
         (void) snprintf(p->name.database, sizeof p->name.database, "%s", said->database_name);
         (void) snprintf(p->name.table, sizeof p->name.table, "%s", said->table[0] != '\0' ? said->table : schema);
         node_wake(p->node);
+}
+
+void comparison_on_digest(struct comparison *c, const Rq__Digest *said, rq_bytes next) {
+        for (size_t i = 0; i < COMPARISON_SCOPES; i++)
+                take_digest(&c->runs[i], said, next);
 }
 
 /* --- who says what ------------------------------------------------------------ */
@@ -123,20 +150,23 @@ typedef struct answers_of_piece {
                 bool voter;
         } v[MEMBERSHIP_COUNT_MAX];
         size_t databases; /* members that have one */
-        bool complete;
+        size_t missing_count;
+        raft_id missing[MEMBERSHIP_COUNT_MAX]; /* those that may still respond */
 } answers_of_piece;
 
-static bool is_silent(const struct comparison *p, raft_id id) {
+static bool is_silent(const run *p, raft_id id) {
         for (size_t i = 0; i < p->silent_count; i++)
                 if (p->silent[i] == id)
                         return true;
         return false;
 }
 
-void comparison_pass_over(struct comparison *p, raft_id id) {
+static void pass_over(run *p, raft_id id) {
         if (p->state == COMPARISON_RUNS && !is_silent(p, id) && p->silent_count < MEMBERSHIP_COUNT_MAX)
                 p->silent[p->silent_count++] = id;
 }
+
+void comparison_pass_over(struct comparison *c, comparison_scope scope, raft_id id) { pass_over(&c->runs[scope], id); }
 
 bool comparison_ignores(const node_context *node, raft_id id) {
         peers_view view;
@@ -144,8 +174,24 @@ bool comparison_ignores(const node_context *node, raft_id id) {
                membership_full_voter_count(node_members(node)) == 1;
 }
 
-static void gather(const struct comparison *p, const membership *m, answers_of_piece *ret) {
-        *ret = (answers_of_piece) { .complete = true };
+static const repair_report *report_of(const run *p, raft_id id) {
+        static const repair_report empty;
+        divergence_view view;
+        if (id == p->node->raft_id)
+                return &p->node->store.report;
+        return peers_is_up(p->node->peers, id) && divergence_view_of(p->divergence, id, &view) ? view.report : &empty;
+}
+
+/* Whether damage keeps this member from sending a digest of the piece. */
+static bool cannot_respond(const run *p, raft_id id) {
+        const repair_report *report = report_of(p, id);
+        const report_cause *cause = repair_report_cause(report, p->name.number);
+        return repair_report_state(report, p->name.number) != REPORT_RUNNING ||
+               (cause != NULL && cause->index == p->index);
+}
+
+static void gather(const run *p, const membership *m, answers_of_piece *ret) {
+        *ret = (answers_of_piece) {0};
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 uint64_t hash = p->hash;
@@ -156,20 +202,9 @@ static void gather(const struct comparison *p, const membership *m, answers_of_p
                         ret->v[ret->count].id = id;
                         ret->v[ret->count].hash = hash;
                         ret->v[ret->count++].voter = m->members[i].voter;
-                } else if (!is_silent(p, id)) {
-                        ret->complete = false;
+                } else if (!is_silent(p, id) && !cannot_respond(p, id)) {
+                        ret->missing[ret->missing_count++] = id;
                 }
-        }
-}
-
-static void note_silent(struct comparison *p, const membership *m, const answers_of_piece *a) {
-        for (uint32_t i = 0; i < m->count; i++) {
-                const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                bool said = m->members[i].witness; /* it has nothing to say */
-                for (size_t k = 0; k < a->count; k++)
-                        said = said || a->v[k].id == id;
-                if (!said)
-                        comparison_pass_over(p, id);
         }
 }
 
@@ -177,7 +212,7 @@ static bool is_same(const table_name *a, const table_name *b) {
         return a->number == b->number && strcmp(a->table, b->table) == 0;
 }
 
-static difference *difference_of(struct comparison *p) {
+static difference *difference_of(run *p) {
         difference *last = p->difference_count > 0 ? &p->differences[p->difference_count - 1] : NULL;
         if (last != NULL && is_same(&last->name, &p->name))
                 return last;
@@ -208,7 +243,7 @@ static outcomes_set members_with(const outcomes_table *table, const answers_of_p
 
 /* Whose digest isn't that of most voters. If no majority agrees, nobody knows who is right: all are named that differ
  * from the largest group. */
-static void judge(struct comparison *p, const outcomes_table *table, const answers_of_piece *a) {
+static void judge(run *p, const outcomes_table *table, const answers_of_piece *a) {
         uint64_t best = p->hash;
         uint32_t best_voters = 0, alike = 0;
         for (size_t i = 0; i < a->count; i++) {
@@ -221,8 +256,9 @@ static void judge(struct comparison *p, const outcomes_table *table, const answe
                         best = a->v[i].hash;
                 }
         }
-        const bool decided = outcomes_is_majority(table, members_with(table, a, best));
-        p->partial |= alike < a->databases && outcomes_count_independent(table, members_with(table, a, p->hash)) < 2;
+        const bool decided = outcomes_is_majority(table, members_with(table, a, best), p->name.number);
+        p->partial |= alike < a->databases &&
+                      outcomes_count_independent(table, members_with(table, a, p->hash), p->name.number) < 2;
         p->disputed |= alike != a->count && (best != p->hash || !decided);
         difference *d = alike == a->count ? NULL : difference_of(p);
         for (size_t i = 0; d != NULL && i < a->count; i++)
@@ -232,11 +268,59 @@ static void judge(struct comparison *p, const outcomes_table *table, const answe
                 d->decided = d->decided && decided;
 }
 
+/* --- damage ------------------------------------------------------------------- */
+
+/* a: NULL if no piece was asked for, so that only the members' reports count. */
+static void note_damage(run *p, const membership *m, const answers_of_piece *a) {
+        const outcomes_table *table = divergence_outcomes(p->divergence);
+        outcomes_set responded = 0;
+        for (size_t i = 0; a != NULL && i < a->count; i++)
+                responded |= outcomes_set_of(table, a->v[i].id);
+        for (uint32_t i = 0; i < m->count; i++) {
+                const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
+                const outcomes_set one = outcomes_set_of(table, id);
+                const repair_report *report = report_of(p, id);
+                const bool is_damaged = repair_report_state(report, p->name.number) != REPORT_RUNNING ||
+                                        repair_report_cause(report, p->name.number) != NULL;
+                if (is_damaged && (p->damaged & one) == 0)
+                        damage_list_add(&p->damage, id, p->name.number, p->name.database, report);
+                p->damaged |= is_damaged ? one : 0;
+                const bool has_left_out = a != NULL ? (responded & one) == 0 : is_silent(p, id);
+                if (is_damaged || has_left_out || (id == p->node->raft_id && p->hash == 0))
+                        p->doubtful |= one;
+        }
+}
+
+/* A member whose copy of the database is intact, if possible a voter; 0: there is none. Older versions don't report
+ * damage. */
+static raft_id find_intact(const run *p, const membership *m) {
+        const outcomes_table *table = divergence_outcomes(p->divergence);
+        raft_id found = 0;
+        for (uint32_t i = 0; i < m->count; i++) {
+                const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
+                peers_view view;
+                const bool reports = id == p->node->raft_id || (peers_view_of(p->node->peers, id, &view) && view.up &&
+                                                                view.protocol_minor >= PEER_MINOR_REPAIR);
+                if (reports && (outcomes_set_of(table, id) & ~p->doubtful) != 0 && (found == 0 || m->members[i].voter))
+                        found = id;
+        }
+        return found;
+}
+
+static void leave_database(run *p, const membership *m) {
+        const raft_id intact = p->damaged != 0 ? find_intact(p, m) : 0;
+        if (intact != 0)
+                damage_list_note_source(&p->damage, p->name.number);
+        if (intact != 0 && (p->damaged & outcomes_set_of(divergence_outcomes(p->divergence), p->node->raft_id)) != 0)
+                p->better_copy = intact;
+        p->damaged = p->doubtful = 0;
+}
+
 /* --- the step ----------------------------------------------------------------- */
 
 /* Asks for the piece, or again for a smaller one: it may have taken a store too long. An answer to
  * an earlier try is as good. */
-static void ask(struct comparison *p, uint64_t now_us) {
+static void ask(run *p, uint64_t now_us) {
         if (p->tries > 1 && p->bytes_max / 4 >= PIECE_BYTES_MIN)
                 p->bytes_max /= 4;
         if (p->tries == 0)
@@ -250,7 +334,34 @@ static void ask(struct comparison *p, uint64_t now_us) {
         node_wake(p->node);
 }
 
-static void go_on(struct comparison *p) {
+/* p->from is the next piece. */
+static void end_piece(run *p, const membership *m) {
+        const bool leaves = p->from.size == 0 || digest_cursor_database(rq_buf_bytes(&p->from)) != p->name.number;
+        p->asked_us = 0;
+        p->tries = p->left_out_tries = 0;
+        p->tag += p->tag == UINT64_MAX ? 2 : 1; /* a late answer about this piece is none about the next */
+        if (leaves)
+                leave_database(p, m);
+        if (p->is_lost)
+                end(p, "the database of this node can't be read");
+        else if (p->from.size == 0 || (leaves && p->scope == COMPARISON_OF_ONE))
+                end(p, NULL);
+        node_wake(p->node);
+}
+
+/* This node's store would never respond for a stopped database. The catalog may have gaps, which yield empty pieces. */
+static void skip_stopped(run *p, const membership *m, uint64_t database) {
+        const report_cause *cause = repair_report_cause(&p->node->store.report, database);
+        p->name = (table_name) { .number = database };
+        if (cause != NULL)
+                memcpy(p->name.database, cause->name, sizeof p->name.database);
+        p->partial = true;
+        note_damage(p, m, NULL);
+        p->is_lost = digest_cursor_set(&p->from, database + 1) < 0;
+        end_piece(p, m);
+}
+
+static void go_on(run *p, const membership *m) {
         p->unread += p->hash == 0;
         p->all_rows += p->rows;
         p->all_bytes += p->bytes;
@@ -264,32 +375,29 @@ static void go_on(struct comparison *p) {
         const rq_buf from = p->from;
         p->from = p->next;
         p->next = from;
-        p->asked_us = 0;
-        p->tries = p->left_out_tries = 0;
-        p->tag += p->tag == UINT64_MAX ? 2 : 1; /* a late answer about this piece is none about the next */
-        if (p->is_lost)
-                end(p, "the database of this node can't be read");
-        else if (p->from.size == 0)
-                end(p, NULL);
+        end_piece(p, m);
 }
 
-static uint64_t pause_us(const struct comparison *p) {
+static uint64_t pause_us(const run *p) {
         return (uint64_t) PAUSE_US << (p->tries <= PAUSE_DOUBLED ? p->tries - 1 : PAUSE_DOUBLED);
 }
 
-static void step(void *arg) {
-        struct comparison *p = arg;
-        const uint64_t now_us = rq_clock_mono_us();
-        const membership *m = node_is_unformed(p->node) ? NULL : node_members(p->node);
+static void step_run(run *p) {
+        const uint64_t now_us = rq_clock_mono_us(), database = digest_cursor_database(rq_buf_bytes(&p->from));
+        const membership *m = node_is_active(p->node) ? node_members(p->node) : NULL;
         answers_of_piece a;
-        if (p->state != COMPARISON_RUNS || m == NULL || node_is_stopping(p->node))
+        if (m == NULL)
                 return;
+        if (repair_report_state(&p->node->store.report, database) != REPORT_RUNNING) {
+                skip_stopped(p, m, database);
+                return;
+        }
         if (p->asked_us == 0) {
                 ask(p, now_us);
                 return;
         }
-        const bool waits = now_us - p->asked_us < pause_us(p);
-        if (p->index == 0 || (p->hash == 0 && p->tries < TRIES)) { /* not answered, or it couldn't be read */
+        const bool waits = now_us - p->asked_us < pause_us(p), is_unread = p->hash == 0 && !p->is_damaged;
+        if (p->index == 0 || (is_unread && p->tries < TRIES)) {
                 if (now_us - p->first_us >= OWN_ANSWER_US)
                         end(p, "no majority of the nodes answers, or the database of this node can't be read");
                 else if (!waits)
@@ -297,34 +405,48 @@ static void step(void *arg) {
                 return;
         }
         gather(p, m, &a);
-        if (!a.complete && waits)
+        if (a.missing_count > 0 && waits)
                 return;
-        if (!a.complete && p->hash != 0) {
-                if (++p->left_out_tries < TRIES) {
-                        ask(p, now_us);
-                        return;
-                }
-                note_silent(p, m, &a);
+        if (a.missing_count > 0 && !is_unread && ++p->left_out_tries < TRIES) {
+                ask(p, now_us);
+                return;
         }
+        for (size_t i = 0; i < a.missing_count && !is_unread; i++)
+                pass_over(p, a.missing[i]);
+        note_damage(p, m, &a);
         if (p->hash != 0)
                 judge(p, divergence_outcomes(p->divergence), &a);
         else
-                p->partial |= a.count > 1; /* another node can read it */
-        go_on(p);
-        node_wake(p->node);
+                p->partial |= a.count > 1 || p->is_damaged; /* another node can read it */
+        go_on(p, m);
 }
 
-comparison_result comparison_result_of(const struct comparison *p) {
+static void step(void *arg) {
+        struct comparison *c = arg;
+        for (size_t i = 0; i < COMPARISON_SCOPES; i++)
+                if (c->runs[i].state == COMPARISON_RUNS)
+                        step_run(&c->runs[i]);
+}
+
+comparison_result comparison_result_of(const struct comparison *c, comparison_scope scope) {
+        const run *p = &c->runs[scope];
         if (p->state == COMPARISON_RUNS)
                 return COMPARISON_PENDING;
         if (p->disputed)
                 return COMPARISON_DISPUTED;
+        if (p->better_copy != 0)
+                return COMPARISON_DAMAGED;
         return p->state == COMPARISON_DONE && !p->partial ? COMPARISON_CONFIRMED : COMPARISON_PARTIAL;
 }
 
+raft_id comparison_better_copy(const struct comparison *c) { return c->runs[COMPARISON_OF_ALL].better_copy; }
+
 static uint64_t next_deadline_us(const void *arg) {
-        const struct comparison *p = arg;
-        return p->state == COMPARISON_RUNS && !node_is_stopping(p->node) ? rq_clock_mono_us() + LOOK_US : UINT64_MAX;
+        const struct comparison *c = arg;
+        for (const run *p = c->runs; p < c->runs + COMPARISON_SCOPES; p++)
+                if (p->state == COMPARISON_RUNS && !node_is_stopping(p->node))
+                        return rq_clock_mono_us() + LOOK_US;
+        return UINT64_MAX;
 }
 
 /* --- status ------------------------------------------------------------------- */
@@ -338,7 +460,8 @@ static json_t *names(const node_context *node, const raft_id *ids, size_t count)
         return list;
 }
 
-json_t *comparison_describe(const struct comparison *p) {
+json_t *comparison_describe(const struct comparison *c) {
+        const run *p = &c->runs[COMPARISON_OF_ALL];
         static const char *const states[] = { "none", "running", "done", "failed" };
         json_t *o = json_object(), *list = json_array();
         const uint64_t until_us = p->state == COMPARISON_RUNS ? rq_clock_mono_us() : p->ended_us;
@@ -365,19 +488,25 @@ json_t *comparison_describe(const struct comparison *p) {
         }
         (void) json_object_set_new(o, "differences", list);
         (void) json_object_set_new(o, "more_differences", json_integer((json_int_t) p->more_differences));
+        (void) json_object_set_new(o, "damaged", damage_list_describe(&p->damage, p->node));
+        (void) json_object_set_new(o, "more_damaged", json_integer((json_int_t) p->damage.more_count));
         return o;
 }
 
-rq_err comparison_init(struct comparison *p, node_context *node, const struct divergence *divergence) {
-        p->node = node;
-        p->divergence = divergence;
+rq_err comparison_init(struct comparison *c, node_context *node, const struct divergence *divergence) {
+        for (size_t i = 0; i < COMPARISON_SCOPES; i++) {
+                c->runs[i].node = node;
+                c->runs[i].divergence = divergence;
+        }
         return RQ_OK;
 }
 
 static void release(void *arg) {
-        struct comparison *p = arg;
-        rq_buf_done(&p->from);
-        rq_buf_done(&p->next);
+        struct comparison *c = arg;
+        for (size_t i = 0; i < COMPARISON_SCOPES; i++) {
+                rq_buf_done(&c->runs[i].from);
+                rq_buf_done(&c->runs[i].next);
+        }
 }
 
 const part comparison_part = {

@@ -1,5 +1,7 @@
 #include "compare/copy_check.h"
 
+#include <inttypes.h>
+
 #include "base/assert.h"
 #include "base/clock.h"
 #include "context/origin.h"
@@ -19,8 +21,11 @@ struct copy_check {
         const struct snapshot_receipt *snapshot_receipt;
         const struct stuck *stuck;
 
-        bool is_running;
-        uint64_t databases; /* survey.databases when the last comparison began */
+        bool is_in_round, is_disputed;
+        bool is_running;      /* a comparison */
+        report_database copy; /* that is being compared; source 0: all databases are */
+        uint64_t next_copy;   /* the lowest number that this round has yet to compare */
+        uint64_t databases; /* survey.databases when the last round began */
         uint64_t generation; /* of this node's database at that time */
         uint64_t began_us, due_us;
         unsigned failures;  /* with the same databases */
@@ -48,7 +53,7 @@ static survey survey_members(const struct copy_check *k, const membership *m) {
                         continue;
                 }
                 found.reachable |= outcomes_set_of(table, id);
-                found.databases ^= view.generation;
+                found.databases += view.generation;
                 if (id == k->node->raft_id)
                         found.generation = view.generation;
         }
@@ -59,7 +64,7 @@ static bool can_compare(const struct copy_check *k) {
         return !node_is_stopping(k->node) && !node_is_removed(k->node) && node_leader(k->node) != 0 &&
                driver_stream(k->node->driver)->state == STREAM_OPEN && !store_stream_misfits(k->node) &&
                !snapshot_receipt_is_installing(k->snapshot_receipt) && !stuck_is_here(k->stuck) &&
-               !k->node->store.full && !k->node->store.damaged;
+               !k->node->store.full && !k->node->store.damaged && node_store_link(k->node) != NULL;
 }
 
 static void log_dispute(const node_context *node) {
@@ -71,33 +76,108 @@ static void log_dispute(const node_context *node) {
                      source != NULL ? source : "?");
 }
 
-static void conclude(struct copy_check *k, uint64_t now_us) {
-        const comparison_result result = comparison_result_of(k->comparison);
-        if (result == COMPARISON_PENDING)
-                return;
-        k->is_running = false;
-        if (result == COMPARISON_CONFIRMED && origin_set(k->node, ORIGIN_NONE) >= 0) {
-                rq_log_notice("The database agrees with the other nodes, and is no longer an unverified copy");
-                return;
-        }
-        if (result == COMPARISON_DISPUTED)
-                log_dispute(k->node);
+static void log_disputed_copy(const node_context *node, const report_database *copy) {
+        rq_log_event(LOG_ERR, RQ_MSG_DIVERGED,
+                     "The database with ID %" PRIu64 " was repaired from node \"%s\", and another node has different "
+                     "rows. A copy cannot outvote it, so nothing more is repaired. List the tables with rqctl "
+                     "consistency. Remove each node whose rows are wrong, and only then let those nodes rejoin with "
+                     "empty data directories", copy->database, node_member_name(node, copy->source));
+}
+
+/* If the message is lost, the store keeps listing the copy, and it is compared again. */
+static void confirm_copy(const node_context *node, const report_database *copy) {
+        Rq__RepairedCopy body = RQ__REPAIRED_COPY__INIT;
+        uint8_t packed[48];
+        body.database = copy->database;
+        body.source = copy->source;
+        body.index = copy->index;
+        rq_assert(rq__repaired_copy__get_packed_size(&body) <= sizeof packed);
+        const size_t size = rq__repaired_copy__pack(&body, packed);
+        (void) ipc_link_send(node_store_link(node), IPC_COPY_CONFIRMED, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
+}
+
+static comparison_scope scope_of(const struct copy_check *k) {
+        return k->copy.source != 0 ? COMPARISON_OF_ONE : COMPARISON_OF_ALL;
+}
+
+/* A round compares all databases at once, or each repaired copy in turn. */
+static void end_round(struct copy_check *k, uint64_t now_us) {
         const uint64_t backoff_us = (uint64_t) RETRY_US << (k->failures < DOUBLINGS ? k->failures : DOUBLINGS),
                        pause_us = PAUSE_FACTOR * (now_us - k->began_us);
         k->failures++;
+        k->is_in_round = false;
         /* A member that was still catching up may answer soon, however long the comparison waited for it. */
-        k->due_us = now_us + (result == COMPARISON_DISPUTED && pause_us > backoff_us ? pause_us : backoff_us);
+        k->due_us = now_us + (k->is_disputed && pause_us > backoff_us ? pause_us : backoff_us);
 }
 
-static void begin(struct copy_check *k, const survey *found, uint64_t now_us) {
+static void conclude(struct copy_check *k, uint64_t now_us) {
+        const comparison_result result = comparison_result_of(k->comparison, scope_of(k));
+        if (result == COMPARISON_PENDING)
+                return;
+        k->is_running = false;
+        k->is_disputed |= result == COMPARISON_DISPUTED;
+        node_wake(k->node);
+        if (scope_of(k) == COMPARISON_OF_ONE) {
+                if (result == COMPARISON_CONFIRMED)
+                        confirm_copy(k->node, &k->copy);
+                else if (result == COMPARISON_DISPUTED)
+                        log_disputed_copy(k->node, &k->copy);
+        } else if (result == COMPARISON_CONFIRMED && origin_set(k->node, ORIGIN_NONE) >= 0) {
+                rq_log_notice("The database agrees with the other nodes, and is no longer an unverified copy");
+        } else {
+                if (result == COMPARISON_DISPUTED)
+                        log_dispute(k->node);
+                end_round(k, now_us);
+        }
+}
+
+static void begin_round(struct copy_check *k, const survey *found, uint64_t now_us) {
         rq_assert(!k->is_running && found->generation != 0);
         if (found->databases != k->databases)
                 k->failures = 0;
-        k->is_running = true;
+        k->is_in_round = true;
+        k->is_disputed = false;
+        k->next_copy = 0;
         k->databases = found->databases;
         k->generation = found->generation;
         k->began_us = now_us;
         k->due_us = 0;
+}
+
+static bool can_verify(const struct copy_check *k, const survey *found, uint64_t database) {
+        return found->is_complete ||
+               outcomes_count_independent(divergence_outcomes(k->divergence), found->reachable, database) >= 2;
+}
+
+static bool has_third_member(const node_context *node, const membership *m, raft_id source) {
+        for (uint32_t i = 0; i < m->count; i++) {
+                const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
+                if (id != node->raft_id && id != source && !m->members[i].witness && !comparison_ignores(node, id))
+                        return true;
+        }
+        return false;
+}
+
+/* The comparison's entries are proposed now, so they follow the index of the copy. */
+static void compare_next_copy(struct copy_check *k, const membership *m, const survey *found, uint64_t now_us) {
+        const report_database *copy;
+        while ((copy = repair_report_next_copy(&k->node->store.report, k->next_copy)) != NULL) {
+                k->next_copy = copy->database + 1;
+                if (!has_third_member(k->node, m, copy->source)) {
+                        confirm_copy(k->node, copy);
+                } else if (copy->state == REPORT_RUNNING && can_verify(k, found, copy->database)) {
+                        k->is_running = true;
+                        k->copy = *copy;
+                        comparison_restart_one(k->comparison, copy->database);
+                        return;
+                }
+        }
+        end_round(k, now_us);
+}
+
+static void compare_all(struct copy_check *k) {
+        k->is_running = true;
+        k->copy = (report_database) {0};
         comparison_restart(k->comparison); /* one that is running may have begun with another database */
 }
 
@@ -105,26 +185,30 @@ static void pass_over_unreachable(struct copy_check *k, const membership *m) {
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 if (id != k->node->raft_id && !m->members[i].witness && !peers_is_up(k->node->peers, id))
-                        comparison_pass_over(k->comparison, id);
+                        comparison_pass_over(k->comparison, scope_of(k), id);
         }
 }
 
 static void step(void *arg) {
         struct copy_check *k = arg;
-        const membership *m = k->node->store.origin == ORIGIN_NONE || node_is_unformed(k->node) ? NULL
-                                                                                                : node_members(k->node);
+        const bool is_all = k->node->store.origin != ORIGIN_NONE;
+        const bool has_work = is_all || repair_report_next_copy(&k->node->store.report, 0) != NULL;
+        const membership *m = has_work && !node_is_unformed(k->node) ? node_members(k->node) : NULL;
         if (m == NULL || !can_compare(k)) {
-                k->is_running = false;
+                k->is_running = k->is_in_round = false;
                 return;
         }
         const uint64_t now_us = rq_clock_mono_us();
         const survey found = survey_members(k, m);
-        const bool can_verify = found.generation != 0 &&
-                                (found.is_complete ||
-                                 outcomes_count_independent(divergence_outcomes(k->divergence), found.reachable) >= 2);
-        k->is_running = k->is_running && found.generation == k->generation;
-        if (!k->is_running && can_verify && (found.databases != k->databases || now_us >= k->due_us))
-                begin(k, &found, now_us);
+        if (found.generation != k->generation)
+                k->is_running = k->is_in_round = false;
+        if (!k->is_in_round && found.generation != 0 && (found.databases != k->databases || now_us >= k->due_us) &&
+            (!is_all || can_verify(k, &found, DEFAULT_DATABASE)))
+                begin_round(k, &found, now_us);
+        if (k->is_in_round && !k->is_running && is_all)
+                compare_all(k);
+        else if (k->is_in_round && !k->is_running)
+                compare_next_copy(k, m, &found, now_us);
         if (!k->is_running)
                 return;
         pass_over_unreachable(k, m);

@@ -9,6 +9,10 @@
 
 uint64_t digest_cursor_database(rq_bytes cursor);
 
+/* Sets the cursor to the beginning of a database. If no database has this number, its only piece is empty.
+ * Errors: RQ_ENOMEM; the cursor is empty. */
+rq_err digest_cursor_set(rq_buf *cursor, uint64_t database);
+
 /* Proposes the piece at the cursor. piece->position is ignored. Errors: RQ_ENOMEM, those of driver_propose(). */
 rq_err digest_cursor_propose(node_context *node, rq_bytes cursor, const digest_entry *piece, uint64_t deadline_us);
 

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "compare/digest_cursor.h"
 #include "consensus.pb-c.h"
+#include "context/own_report.h"
 #include "database_record.h"
 #include "digest_entry.h"
 #include "log/log_fields.h"
@@ -102,12 +103,11 @@ rq_err digests_on_digest(struct digests *d, const ipc_frame *frame) {
         Rq__Digest *said = rq__digest__unpack(NULL, frame->body.size, frame->body.data);
         if (said == NULL)
                 return RQ_EPROTO;
-        const outcome_mark mark = { .index = said->index, .hash = said->hash };
+        own_report_on_digest(d->node, said);
+        divergence_on_digest(d->divergence, said->database, (outcome_mark) { said->index, said->hash });
         if (said->tag != 0) {
                 d->awaited_until_us = now_us + NEXT_PIECE_US;
                 comparison_on_digest(d->comparison, said, frame->payload);
-                if (said->hash != 0)
-                        divergence_on_digest(d->divergence, mark);
                 rq__digest__free_unpacked(said, NULL);
                 return RQ_OK;
         }
@@ -129,8 +129,6 @@ rq_err digests_on_digest(struct digests *d, const ipc_frame *frame) {
         } else {
                 follow(d, said, frame->payload, now_us);
         }
-        if (said->hash != 0)
-                divergence_on_digest(d->divergence, mark);
         rq__digest__free_unpacked(said, NULL);
         return RQ_OK;
 }
@@ -272,6 +270,16 @@ static uint64_t next_deadline_us(const void *arg) {
         return may_ask(d->node) ? due_us(d) : UINT64_MAX;
 }
 
+/* This node's store would not respond for a stopped database, and so hold up the comparison of all others. */
+static void skip_stopped(struct digests *d) {
+        const uint64_t first = digest_cursor_database(rq_buf_bytes(&d->next));
+        uint64_t database = first;
+        while (repair_report_state(&d->node->store.report, database) != REPORT_RUNNING)
+                database++;
+        if (database != first && digest_cursor_set(&d->next, database) >= 0 && first == DEFAULT_DATABASE)
+                d->databases_until = 0;
+}
+
 static void step(void *arg) {
         struct digests *d = arg;
         const uint64_t now_us = rq_clock_mono_us();
@@ -290,8 +298,10 @@ static void step(void *arg) {
                         d->due_us = now_us + PAUSE_US_MIN / 4; /* time for the member that differs to answer */
                 return;
         }
+        const bool begins_pass = d->next.size == 0;
+        skip_stopped(d);
         if (!ask(d, rq_buf_bytes(&d->next), UINT32_MAX, d->bytes_max > 0 ? d->bytes_max : PIECE_BYTES_MIN, now_us) ||
-            d->next.size > 0)
+            !begins_pass)
                 return;
         d->begun_us = now_us;
         d->first_index = raft_trail_of(node_raft(d->node))->last + 1;

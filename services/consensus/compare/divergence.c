@@ -22,6 +22,7 @@ enum {
         ASK_STORE_US   = 5 * 1000 * 1000,
         ANEW_US        = 15 * 60 * 1000 * 1000,  /* time for one member to begin anew, before another one may */
         PROFILES_US    = 5 * 1000 * 1000,        /* how long an empty store waits for the others' profiles */
+        REPORT_US      = 10 * 1000 * 1000,       /* a member that is joining discards the repair report */
         FOUNDING_INDEX = 2,                      /* the members, and the first leader's empty entry */
 };
 
@@ -32,6 +33,8 @@ typedef struct told {
         uint64_t profile, generation;
         uint32_t origin;
         uint32_t foreign_keys;      /* of that profile */
+        uint16_t report_version;
+        uint64_t report_us;         /* when it was last sent */
         mark_cursor marks;
         raft_index digest_index;    /* of the last digest that it was told */
         uint64_t its_generation;    /* as of the last marks that it was told */
@@ -47,10 +50,12 @@ struct divergence {
         outcomes_table outcomes;
         told told[MEMBERSHIP_COUNT_MAX]; /* this node among them */
         peer_profile profile;       /* of this node's store; digest 0: not known */
-        uint64_t generation;        /* of this node's marks; 0: there are none yet */
+        /* Of this node's marks; 0: there are none yet. A repair changes only the lower half. */
+        uint64_t generation;
+        rq_buf report;              /* this node's repair report, encoded, if the table has it */
         mark_table early_marks;     /* of its store, until the log lists this node as a member */
         uint64_t next_us;
-        bool has_new_digest;        /* the others get it before next_us */
+        bool has_news;              /* a digest or a repair report, which the others get before next_us */
         raft_id anew;               /* the member that is to begin anew, as this leader says; 0: none */
         uint64_t anew_us, transfer_us;
         raft_index asked_index;     /* up to where this node's store was asked to compare; 0: it wasn't */
@@ -64,6 +69,7 @@ struct divergence {
         struct {
                 raft_id id;          /* a member that disagreed with this node, without a majority; 0: none did */
                 uint64_t generation; /* of that member's marks */
+                uint64_t database;
                 outcome_mark own;
         } dispute;
 };
@@ -109,6 +115,18 @@ static void adopt_early_marks(struct divergence *d, outcomes_member *self) {
                 d->told[i].marks = (mark_cursor) {0};
 }
 
+/* Without memory the table's version stays behind, which keeps this node out of all majorities. */
+static void adopt_report(struct divergence *d, outcomes_member *self) {
+        const repair_report *report = &d->node->store.report;
+        const uint16_t version = repair_report_version(report);
+        outcomes_expect_report(self, version);
+        if (repair_report_version(&self->report) == version)
+                return;
+        d->report.size = 0;
+        if (repair_report_encode(report, &d->report) >= 0)
+                (void) outcomes_take_report(self, d->generation, version, rq_buf_bytes(&d->report));
+}
+
 static outcomes_member *myself(struct divergence *d) {
         outcomes_member *m = member_of(d, d->node->raft_id);
         if (m != NULL && d->generation != 0) {
@@ -119,26 +137,35 @@ static outcomes_member *myself(struct divergence *d) {
                 memcpy(m->sqlite_version, d->profile.sqlite_version, sizeof m->sqlite_version);
                 if (m->generation != d->generation)
                         adopt_early_marks(d, m);
+                adopt_report(d, m);
         }
         return m;
 }
 
-void divergence_withdraw(struct divergence *d) {
+static void begin_generation(struct divergence *d, uint64_t generation) {
         d->asked_index = 0;
         d->node->store.refuted = false;
         d->node->state_dirty = true;
         d->dispute.id = 0;
+        d->generation = generation;
         mark_table_done(&d->early_marks);
-        do
-                rq_random_bytes(&d->generation, sizeof d->generation);
-        while (d->generation == 0);
         (void) myself(d);
 }
 
 void divergence_on_fetch(struct divergence *d, const peer_profile *profile) {
+        uint64_t generation = 0;
+        while (generation >> 32 == 0)
+                rq_random_bytes(&generation, sizeof generation);
         d->profile = *profile;
-        divergence_withdraw(d);
+        begin_generation(d, generation);
 }
+
+void divergence_withdraw(struct divergence *d) {
+        if (d->generation != 0)
+                begin_generation(d, d->generation >> 32 << 32 | (uint32_t) (d->generation + 1));
+}
+
+void divergence_on_report(struct divergence *d) { d->has_news |= myself(d) != NULL; }
 
 void divergence_on_switch(struct divergence *d, uint64_t profile) {
         d->profile.digest = profile;
@@ -168,11 +195,17 @@ static void take_digests(struct divergence *d, outcomes_member *m, uint64_t gene
         node_wake(d->node);
 }
 
-void divergence_on_digest(struct divergence *d, outcome_mark digest) {
+void divergence_on_digest(struct divergence *d, uint64_t database, outcome_mark digest) {
         outcomes_member *m = myself(d);
         if (m == NULL || d->generation == 0)
                 return;
-        d->has_new_digest = true;
+        outcome_marks_insert(&d->outcomes.digested, (outcome_mark) { digest.index, database });
+        d->has_news |= digest.hash != 0 || m->report_version != 0;
+        if (digest.hash == 0)
+                return;
+        for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) /* another database may have overtaken this one */
+                if (d->told[i].digest_index >= digest.index)
+                        d->told[i].digest_index = digest.index - 1;
         take_digests(d, m, d->generation, &digest, 1);
 }
 
@@ -257,31 +290,52 @@ void divergence_on_outcomes(struct divergence *d, const peer_outcomes *said) {
         } else {
                 outcomes_take(&d->outcomes, m, said->generation, said->marks, said->count);
         }
+        outcomes_expect_report(m, said->report_version);
+}
+
+rq_err divergence_on_repairs(struct divergence *d, const peer_repairs *said) {
+        outcomes_member *m = member_of(d, said->from);
+        return m != NULL ? outcomes_take_report(m, said->generation, said->version, said->report) : RQ_OK;
+}
+
+static void ask_store_to_give_up(struct divergence *d, raft_index index, uint64_t own, uint64_t majority) {
+        ipc_link *store = node_store_link(d->node);
+        Rq__SetAside body = RQ__SET_ASIDE__INIT;
+        uint8_t packed[64];
+        body.index = index;
+        body.own_hash = own;
+        body.majority_hash = majority;
+        rq_assert(rq__set_aside__get_packed_size(&body) <= sizeof packed);
+        const size_t size = rq__set_aside__pack(&body, packed);
+        if (store == NULL || ipc_link_send(store, IPC_SET_ASIDE, 0, rq_bytes_of(packed, size), (rq_bytes) {0}) < 0)
+                return;
+        d->asked_index = index;
+        d->asked_us = rq_clock_mono_us();
 }
 
 /* The leader says that this node's store differs. The leader's word isn't enough: all that the
  * other members have said must say so, too. */
 void divergence_on_refuted(struct divergence *d, const peer_refuted *said) {
         const raft *r = node_raft(d->node);
-        ipc_link *store = node_store_link(d->node);
-        const uint64_t now_us = rq_clock_mono_us();
-        uint8_t packed[64];
         if (!node_is_active(d->node) || d->node->store.out || said->from != raft_leader_of(r) ||
             said->term != raft_term_of(r) ||
             !outcomes_confirms(&d->outcomes, d->node->raft_id, said->from, said->index, said->own, said->majority))
                 return;
-        if (store == NULL || (d->asked_index != 0 && now_us - d->asked_us < ASK_STORE_US))
-                return;
-        Rq__SetAside body = RQ__SET_ASIDE__INIT;
-        body.index = said->index;
-        body.own_hash = said->own;
-        body.majority_hash = said->majority;
-        rq_assert(rq__set_aside__get_packed_size(&body) <= sizeof packed);
-        const size_t size = rq__set_aside__pack(&body, packed);
-        if (ipc_link_send(store, IPC_SET_ASIDE, 0, rq_bytes_of(packed, size), (rq_bytes) {0}) < 0)
-                return;
-        d->asked_index = said->index;
-        d->asked_us = now_us;
+        if (d->asked_index == 0 || rq_clock_mono_us() - d->asked_us >= ASK_STORE_US)
+                ask_store_to_give_up(d, said->index, said->own, said->majority);
+}
+
+/* A store that repairs single databases is asked at once: it keeps its files until it has a better copy, and needs no
+ * leader. Returns whether it may still be acting on that, so that the node's other databases stay in service. */
+static bool repairs_by_itself(struct divergence *d, const outcomes_judgement *own, uint64_t now_us) {
+        const ipc_link *store = node_store_link(d->node);
+        if (!outcomes_is_refuted(own) || d->node->store.out || store == NULL ||
+            ipc_link_protocol_minor(store) < IPC_MINOR_REPAIR || !driver_stream(d->node->driver)->has_databases ||
+            driver_feature_level(d->node->driver) < REPAIR_LEVEL)
+                return false;
+        if (d->asked_index == 0 || d->asked_us + ASK_STORE_US <= now_us)
+                ask_store_to_give_up(d, own->index, own->own, own->majority);
+        return d->asked_index != 0 && !d->node->store.refuted && d->asked_us + LOOK_US > now_us;
 }
 
 /* --- to the others ---------------------------------------------------------- */
@@ -306,6 +360,7 @@ static peer_outcomes message_to(const struct divergence *d, const told *t, bool 
                                  .to = t->id,
                                  .generation = d->generation,
                                  .origin = t->origin,
+                                 .report_version = t->report_version,
                                  .content = content };
 }
 
@@ -313,7 +368,8 @@ static peer_outcomes message_to(const struct divergence *d, const told *t, bool 
 static void tell_marks(struct divergence *d, told *t, const mark_table *marks, bool of_all_databases) {
         const uint64_t its_generation = outcomes_find(&d->outcomes, t->id)->generation;
         peer_outcomes message = message_to(d, t, false);
-        if (t->its_generation != its_generation) /* a node that joins discards marks until it knows the members */
+        /* A node that joins discards marks until it knows the members. One that repairs a database keeps them. */
+        if (t->its_generation >> 32 != its_generation >> 32)
                 t->marks = (mark_cursor) {0};
         t->its_generation = its_generation;
         for (int frames = 0; frames < FRAMES_MAX && mark_table_has_unread(marks, &t->marks); frames++) {
@@ -344,6 +400,24 @@ static void tell_digests(struct divergence *d, told *t, const outcome_marks *pie
         }
 }
 
+/* False: the member must not get marks yet. */
+static bool tell_report(struct divergence *d, told *t, const outcomes_member *self) {
+        static const uint8_t empty[4];
+        const uint64_t now_us = rq_clock_mono_us(), metered_us = peers_report_interval_us(d->node->peers, t->id);
+        const uint16_t version = self->report_version;
+        const peer_repairs message = {
+                .from = self->id, .to = t->id, .generation = d->generation, .version = version,
+                .report = version != 0 ? rq_buf_bytes(&d->report) : rq_bytes_of(empty, sizeof empty),
+        };
+        if (t->report_version == version && (version == 0 || now_us - t->report_us < REPORT_US + metered_us))
+                return true;
+        if (repair_report_version(&self->report) != version || peers_send_repairs(d->node->peers, &message) < 0)
+                return false;
+        t->report_version = version;
+        t->report_us = now_us;
+        return true;
+}
+
 static void tell(struct divergence *d, raft_id id, const outcomes_member *self) {
         peers_view view;
         told *t;
@@ -360,6 +434,7 @@ static void tell(struct divergence *d, raft_id id, const outcomes_member *self) 
         }
         const bool knows_digests = peers_view_of(d->node->peers, id, &view) &&
                                    view.protocol_minor >= PEER_MINOR_DIGESTS;
+        const bool knows_reports = knows_digests && view.protocol_minor >= PEER_MINOR_REPAIR;
         if (t->generation != d->generation || t->origin != self->origin) {
                 /* It may be long until there is something to say, and what was said before is of
                  * another database. */
@@ -367,14 +442,18 @@ static void tell(struct divergence *d, raft_id id, const outcomes_member *self) 
                                                 .to = id,
                                                 .generation = d->generation,
                                                 .origin = self->origin,
+                                                .report_version = knows_reports ? self->report_version : 0,
                                                 .content = true };
                 if (knows_digests && peers_send_outcomes(d->node->peers, &nothing) < 0)
                         return;
                 t->marks = (mark_cursor) {0};
                 t->digest_index = 0;
+                t->report_version = 0;
         }
         t->generation = d->generation;
         t->origin = self->origin;
+        if (knows_reports && !tell_report(d, t, self))
+                return;
         tell_marks(d, t, &self->marks, knows_digests && view.protocol_minor >= PEER_MINOR_DATABASE_MARKS);
         if (knows_digests)
                 tell_digests(d, t, &self->digests);
@@ -457,6 +536,7 @@ static void note_dispute(struct divergence *d, const outcomes_judgement *own) {
                     outcomes_hash_at(m, own, &hash) && hash != own->own) {
                         d->dispute.id = m->id;
                         d->dispute.generation = m->generation;
+                        d->dispute.database = own->database;
                         d->dispute.own = (outcome_mark) { .index = own->index, .hash = own->own };
                 }
         }
@@ -466,7 +546,7 @@ static void note_dispute(struct divergence *d, const outcomes_judgement *own) {
                 if (outcomes_has(&d->outcomes, m->id, d->dispute.own.index, d->dispute.own.hash))
                         confirming |= outcomes_set_of(&d->outcomes, m->id);
         }
-        if (!is_open || outcomes_is_majority(&d->outcomes, confirming))
+        if (!is_open || outcomes_is_majority(&d->outcomes, confirming, d->dispute.database))
                 d->dispute.id = 0;
 }
 
@@ -649,7 +729,7 @@ static void step(void *arg) {
         if (now == NULL && d->holds_feed && !node_is_stopping(d->node)) /* the last other member has left */
                 feed_again(d);
         const bool is_due = now_us >= d->next_us;
-        if (now == NULL || (!RQ_TAKE(d->has_new_digest, false) && !is_due))
+        if (now == NULL || (!RQ_TAKE(d->has_news, false) && !is_due))
                 return;
         if (is_due)
                 d->next_us = now_us + LOOK_US;
@@ -672,13 +752,15 @@ static void step(void *arg) {
                 say(d, m->id, now_us);
         }
         const outcomes_judgement own = outcomes_judge(&d->outcomes, d->node->raft_id);
-        if (d->node->store.refuted != outcomes_is_refuted(&own)) {
+        const bool awaits_store = repairs_by_itself(d, &own, now_us);
+        if (!awaits_store && d->node->store.refuted != outcomes_is_refuted(&own)) {
                 d->node->store.refuted = !d->node->store.refuted;
                 store_stream_refuted(d->node);
         }
         note_dispute(d, &own);
         feed_again(d);
-        lead(d, now, now_us);
+        if (!awaits_store)
+                lead(d, now, now_us);
 }
 
 /* --- status ----------------------------------------------------------------- */
@@ -690,6 +772,7 @@ bool divergence_view_of(const struct divergence *d, raft_id id, divergence_view 
         *ret_view = (divergence_view) {
                 .generation = m->generation,
                 .origin = m->origin,
+                .report = &m->report,
                 .profile = m->profile,
                 .extensions = m->extensions,
                 .sqlite_version = m->sqlite_version,
@@ -738,6 +821,7 @@ rq_err divergence_init(struct divergence *d, node_context *node) {
 static void release(void *arg) {
         struct divergence *d = arg;
         outcomes_done(&d->outcomes);
+        rq_buf_done(&d->report);
         mark_table_done(&d->early_marks);
 }
 

@@ -4,7 +4,8 @@
  * Each member tells all others the marks of its databases, and each judges by itself. The leader
  * says which member replaces it, one at a time. That member does so if it sees the same: a strict
  * majority of the voters has another outcome, with the same SQLite, machine and extensions as its
- * own. Without such a majority the difference is only reported. */
+ * own. Without such a majority the difference is only reported. A store that can repair a single database doesn't wait
+ * for the leader. */
 #ifndef RQ_CONSENSUS_DIVERGENCE_H
 #define RQ_CONSENSUS_DIVERGENCE_H
 
@@ -18,6 +19,7 @@ rq_err divergence_init(struct divergence *d, node_context *node);
 /* Messages of other members. */
 void divergence_on_profile(struct divergence *d, const peer_profile *profile);
 void divergence_on_outcomes(struct divergence *d, const peer_outcomes *said);
+rq_err divergence_on_repairs(struct divergence *d, const peer_repairs *said); /* Errors: RQ_EPROTO, RQ_ENOMEM */
 void divergence_on_refuted(struct divergence *d, const peer_refuted *said);
 
 /* The store has sent FETCH: it is there, and its database may be another one. What was known of its
@@ -26,10 +28,12 @@ void divergence_on_refuted(struct divergence *d, const peer_refuted *said);
 void divergence_on_fetch(struct divergence *d, const peer_profile *profile);
 /* The same without a FETCH: the store has stopped or replaced one database. */
 void divergence_withdraw(struct divergence *d);
+void divergence_on_report(struct divergence *d); /* node_store.report has changed */
 /* The store has applied a switch of foreign keys, and has this profile now. */
 void divergence_on_switch(struct divergence *d, uint64_t profile);
 void divergence_on_marks(struct divergence *d, const database_mark *marks, size_t count);
-void divergence_on_digest(struct divergence *d, outcome_mark digest); /* the digest of a piece of the content */
+/* The digest of a piece of the content. Hash 0: the store couldn't read it. */
+void divergence_on_digest(struct divergence *d, uint64_t database, outcome_mark digest);
 /* A connected member whose content a majority refutes, by the piece at *ret_index. 0: there is
  * none. */
 raft_id divergence_by_content(const struct divergence *d, raft_index *ret_index);
@@ -44,6 +48,7 @@ bool divergence_wants_digests(const struct divergence *d);
 typedef struct divergence_view {
         uint64_t generation;        /* of its marks; 0: it has told none */
         uint32_t origin;
+        const repair_report *report; /* borrowed */
         uint64_t profile;           /* 0: not known */
         uint32_t extensions;
         const char *sqlite_version; /* ""; borrowed */

@@ -7,7 +7,7 @@
 #include "log/log_fields.h"
 
 enum {
-        RECHECK_US = 60 * 1000 * 1000, /* how long a disputed database stays so without another comparison */
+        RECHECK_US = 60 * 1000 * 1000, /* from a refusal to the next comparison */
         ABSENCE_US = 60 * 1000 * 1000, /* how long a comparison or its result is kept for a disconnected receiver */
 };
 
@@ -17,6 +17,7 @@ typedef enum check_state {
         CHECK_PASSED,
         CHECK_UNVERIFIED, /* the snapshot is sent, but the receiver's copy gets no vote of its own */
         CHECK_DISPUTED,
+        CHECK_DAMAGED,    /* a database of this leader is about to be repaired */
 } check_state;
 
 static const snapshot_source sources[] = {
@@ -25,6 +26,7 @@ static const snapshot_source sources[] = {
         [CHECK_PASSED]     = SOURCE_VERIFIED,
         [CHECK_UNVERIFIED] = SOURCE_UNVERIFIED,
         [CHECK_DISPUTED]   = SOURCE_WITHHELD,
+        [CHECK_DAMAGED]    = SOURCE_WITHHELD,
 };
 
 struct source_check {
@@ -36,8 +38,10 @@ struct source_check {
 
         check_state state;
         raft_term term;
-        uint64_t disputed_us;
+        uint64_t refused_us;
+        uint64_t generation;   /* of this node's store, at the last step */
         uint64_t compared_ids; /* survey.current_ids when the last comparison began */
+        raft_id better_copy;   /* with CHECK_DAMAGED: a member whose copy is intact */
         raft_id receiver;      /* the last survey.receiver, and when it was last connected */
         uint64_t receiver_us;
         uint32_t needy;        /* survey.needy of the last step */
@@ -81,13 +85,18 @@ static survey survey_members(const struct source_check *s, const membership *m) 
         return found;
 }
 
+static bool is_independent(const struct source_check *s, raft_id id) {
+        divergence_view view;
+        return divergence_view_of(s->divergence, id, &view) && view.generation != 0 && view.origin == ORIGIN_NONE &&
+               repair_report_next_copy(view.report, 0) == NULL;
+}
+
 /* Whether another voter can confirm this database, so that no slow read replica has to. */
 static bool has_independent_voter(const struct source_check *s, const membership *m) {
-        for (uint32_t i = 0; i < m->count && s->node->store.origin == ORIGIN_NONE; i++) {
+        for (uint32_t i = 0; i < m->count && is_independent(s, s->node->raft_id); i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                divergence_view view;
                 if (id != s->node->raft_id && m->members[i].voter && !m->members[i].witness && follows_log(s, id) &&
-                    divergence_view_of(s->divergence, id, &view) && view.generation != 0 && view.origin == ORIGIN_NONE)
+                    is_independent(s, id))
                         return true;
         }
         return false;
@@ -99,7 +108,7 @@ static void pass_over_others(struct source_check *s, const membership *m) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 if (id != s->node->raft_id && !m->members[i].witness &&
                     (!follows_log(s, id) || (m->members[i].stays && !needs_replicas)))
-                        comparison_pass_over(s->comparison, id);
+                        comparison_pass_over(s->comparison, COMPARISON_OF_ALL, id);
         }
 }
 
@@ -110,7 +119,7 @@ static check_state refuse(struct source_check *s, const member *receiver) {
                      "are wrong. Then restart the other of the two. Once node \"%s\" is ready, run "
                      "rqd recover --rebuild on the stopped node, and start it",
                      receiver->node_id, receiver->node_id);
-        s->disputed_us = rq_clock_mono_us();
+        s->refused_us = rq_clock_mono_us();
         return CHECK_DISPUTED;
 }
 
@@ -120,14 +129,24 @@ static check_state send_unverified(const member *receiver) {
         return CHECK_UNVERIFIED;
 }
 
+static check_state await_repair(struct source_check *s, const member *receiver) {
+        rq_log_warning("Node \"%s\" gets no snapshot until this leader's damaged database is repaired: see rqctl "
+                       "consistency", receiver->node_id);
+        s->refused_us = rq_clock_mono_us();
+        s->better_copy = comparison_better_copy(s->comparison);
+        return CHECK_DAMAGED;
+}
+
 static check_state conclude(struct source_check *s, const member *receiver) {
-        switch (comparison_result_of(s->comparison)) {
+        switch (comparison_result_of(s->comparison, COMPARISON_OF_ALL)) {
         case COMPARISON_PENDING:
                 return CHECK_RUNNING;
         case COMPARISON_CONFIRMED:
                 return CHECK_PASSED;
         case COMPARISON_PARTIAL:
                 return send_unverified(receiver);
+        case COMPARISON_DAMAGED:
+                return await_repair(s, receiver);
         case COMPARISON_DISPUTED:
                 break;
         }
@@ -154,6 +173,25 @@ static bool awaits_receiver(const struct source_check *s) {
                rq_clock_mono_us() - s->receiver_us < ABSENCE_US;
 }
 
+/* A repair replaces a database that the check has covered. */
+static bool is_outdated(struct source_check *s) {
+        divergence_view own;
+        if (!divergence_view_of(s->divergence, s->node->raft_id, &own) ||
+            RQ_TAKE(s->generation, own.generation) == own.generation)
+                return false;
+        return s->state == CHECK_DAMAGED ||
+               (s->state != CHECK_DISPUTED && repair_report_next_copy(&s->node->store.report, 0) != NULL);
+}
+
+/* The repair is slow, or impossible. Another leader can send the snapshot sooner. */
+static void hand_over(struct source_check *s) {
+        if (driver_transfer(s->node->driver, s->better_copy) < 0)
+                return;
+        rq_log_notice("A database is still damaged, and a node needs a snapshot: offering leadership to node \"%s\"",
+                      node_member_name(s->node, s->better_copy));
+        node_wake(s->node);
+}
+
 static check_state next_state(struct source_check *s, const membership *m) {
         rq_assert(node_leads(s->node) && s->term == node_term(s->node));
         const survey found = survey_members(s, m);
@@ -163,9 +201,11 @@ static check_state next_state(struct source_check *s, const membership *m) {
         /* A slow copy takes hours, and its verdict doesn't hold for those that come meanwhile. */
         if (RQ_TAKE(s->needy, found.needy) < found.needy && s->state == CHECK_PASSED)
                 s->state = CHECK_NONE;
+        if (is_outdated(s))
+                s->state = CHECK_NONE;
         if (s->state == CHECK_DISPUTED && has_other_database(s, m)) {
                 const bool is_due = found.current_ids != s->compared_ids ||
-                                    rq_clock_mono_us() - s->disputed_us >= RECHECK_US;
+                                    rq_clock_mono_us() - s->refused_us >= RECHECK_US;
                 if (!can_compare || !is_due)
                         return CHECK_DISPUTED;
         }
@@ -175,6 +215,11 @@ static check_state next_state(struct source_check *s, const membership *m) {
         s->receiver_us = rq_clock_mono_us();
         if (s->state == CHECK_PASSED || s->state == CHECK_UNVERIFIED)
                 return s->state;
+        if (s->state == CHECK_DAMAGED && follows_log(s, s->better_copy)) {
+                if (rq_clock_mono_us() - s->refused_us < RECHECK_US)
+                        return CHECK_DAMAGED;
+                hand_over(s);
+        }
         if (!can_compare && !has_other_database(s, m))
                 return CHECK_PASSED;
         if (!can_compare) /* the dispute may be from an earlier term */

@@ -9,6 +9,7 @@
 #include "context/lifecycle.h"
 #include "core/driver.h"
 #include "core/membership.h"
+#include "core/repair_report.h"
 #include "io/identity.h"
 #include "io/log_io.h"
 #include "ipc/ipc_endpoint.h"
@@ -38,9 +39,10 @@ typedef struct node_store {
         stream_fetch last_fetch;   /* on the current link; from 0: there was none */
         rq_log_limit misfit_limit; /* for lines about a store that doesn't match the log */
         uint32_t origin;           /* context/origin.h */
+        repair_report report;      /* context/own_report.h */
         bool out;                  /* it has diverged again: it applies the log, but serves nothing */
         bool refuted;              /* a majority has another database: this one is neither served nor copied */
-        bool damaged;              /* it cannot use a named database; it serves the others until a snapshot comes */
+        bool damaged;              /* only a snapshot can repair a database; the others are served until then */
         bool blocked;              /* it cannot copy or open one yet; its snapshots and backups wait for that */
         bool full;                 /* it cannot apply entries for lack of space */
 } node_store;

@@ -23,6 +23,8 @@ rq_err origin_set(node_context *node, uint32_t origin) {
 }
 
 uint32_t origin_of_copy(const node_context *node) {
+        if (repair_report_next_copy(&node->store.report, 0) != NULL) /* its databases have several lineages */
+                return ORIGIN_UNKNOWN;
         return node->store.origin != ORIGIN_NONE ? node->store.origin : outcomes_origin_of(node->identity.node_id);
 }
 

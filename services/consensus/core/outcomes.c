@@ -35,6 +35,7 @@ static void add(outcomes_table *o, raft_id id) {
 
 static void forget(outcomes_member *m) {
         mark_table_done(&m->marks);
+        repair_report_done(&m->report);
         m->id = 0;
 }
 
@@ -64,14 +65,30 @@ outcomes_set outcomes_set_of(const outcomes_table *o, raft_id id) {
         return m != NULL ? (outcomes_set) 1 << (m - o->members) : 0;
 }
 
-uint32_t outcomes_count_independent(const outcomes_table *o, outcomes_set set) {
+static uint32_t lineage_of_node(const outcomes_member *m) {
+        return m->origin != ORIGIN_NONE ? m->origin : m->own_lineage;
+}
+
+/* The source of a repair may itself be an unverified copy, so its origin must be known. */
+static uint32_t lineage_of(const outcomes_table *o, const outcomes_member *m, uint64_t database) {
+        if (repair_report_version(&m->report) != m->report_version)
+                return ORIGIN_UNKNOWN;
+        if (database == ANY_DATABASE)
+                return repair_report_next_copy(&m->report, 0) != NULL ? ORIGIN_UNKNOWN : lineage_of_node(m);
+        const report_database *copy = repair_report_find(&m->report, database);
+        if (copy == NULL || copy->source == 0)
+                return lineage_of_node(m);
+        const outcomes_member *source = find(o, copy->source);
+        return source != NULL && source->generation != 0 ? lineage_of_node(source) : ORIGIN_UNKNOWN;
+}
+
+uint32_t outcomes_count_independent(const outcomes_table *o, outcomes_set set, uint64_t database) {
         uint32_t lineages[MEMBERSHIP_COUNT_MAX], count = 0;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++) {
-                const outcomes_member *m = &o->members[i];
-                if ((set >> i & 1) == 0 || m->origin == ORIGIN_UNKNOWN)
-                        continue;
                 uint32_t k = 0;
-                lineages[count] = m->origin != ORIGIN_NONE ? m->origin : m->own_lineage;
+                lineages[count] = (set >> i & 1) != 0 ? lineage_of(o, &o->members[i], database) : ORIGIN_UNKNOWN;
+                if (lineages[count] == ORIGIN_UNKNOWN)
+                        continue;
                 while (lineages[k] != lineages[count])
                         k++;
                 count += k == count;
@@ -79,15 +96,15 @@ uint32_t outcomes_count_independent(const outcomes_table *o, outcomes_set set) {
         return count;
 }
 
-bool outcomes_is_majority(const outcomes_table *o, outcomes_set set) {
+bool outcomes_is_majority(const outcomes_table *o, outcomes_set set, uint64_t database) {
         outcomes_set voters = 0;
         for (size_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 voters |= (outcomes_set) (o->members[i].id != 0 && o->members[i].voter) << i;
         const uint32_t voter_count = count_of(voters);
         if (2 * count_of(set & voters) <= voter_count)
                 return false;
-        const uint32_t lineages = outcomes_count_independent(o, set & voters);
-        return 2 * lineages > outcomes_count_independent(o, voters) && (lineages >= 2 || voter_count == 1);
+        const uint32_t lineages = outcomes_count_independent(o, set & voters, database);
+        return 2 * lineages > outcomes_count_independent(o, voters, database) && (lineages >= 2 || voter_count == 1);
 }
 
 static void set_generation(outcomes_member *m, uint64_t generation) {
@@ -96,6 +113,7 @@ static void set_generation(outcomes_member *m, uint64_t generation) {
         mark_table_done(&m->marks);
         m->digests.count = 0;
         m->generation = generation;
+        outcomes_expect_report(m, 0);
 }
 
 static void clear_cache(outcomes_table *o, uint64_t database) {
@@ -119,7 +137,25 @@ void outcomes_take(outcomes_table *o, outcomes_member *m, uint64_t generation, c
 void outcomes_take_digests(outcomes_member *m, uint64_t generation, const outcome_mark *digests, size_t count) {
         set_generation(m, generation);
         for (size_t i = 0; i < count; i++)
-                outcome_marks_add(&m->digests, digests[i]);
+                outcome_marks_insert(&m->digests, digests[i]);
+}
+
+rq_err outcomes_take_report(outcomes_member *m, uint64_t generation, uint16_t version, rq_bytes encoded) {
+        repair_report report;
+        const rq_err r = repair_report_decode(encoded, &report);
+        if (r < 0)
+                return r;
+        set_generation(m, generation);
+        repair_report_done(&m->report);
+        m->report = report;
+        m->report.version = m->report_version = version;
+        return RQ_OK;
+}
+
+void outcomes_expect_report(outcomes_member *m, uint16_t version) {
+        if (version == 0)
+                repair_report_done(&m->report);
+        m->report_version = version;
 }
 
 bool outcomes_contradict(const outcomes_table *o, outcome_mark digest) {
@@ -175,7 +211,7 @@ static poll poll_at(const outcomes_table *o, point at) {
                         p.hash = said[i];
                 }
         }
-        p.decided = outcomes_is_majority(o, largest);
+        p.decided = outcomes_is_majority(o, largest, at.database);
         return p;
 }
 
@@ -224,9 +260,12 @@ static outcomes_judgement judge_row(const outcomes_table *o, const outcomes_memb
 static uint64_t cache_key(const outcomes_table *o) {
         uint64_t key = 0;
         for (const outcomes_member *m = o->members; m < o->members + MEMBERSHIP_COUNT_MAX; m++)
-                if (m->id != 0)
-                        key = rq_hash_mix(rq_hash_mix(rq_hash_mix(key, m->id), m->generation),
-                                          (uint64_t) m->origin << 1 | m->voter);
+                if (m->id != 0) {
+                        const uint32_t versions = (uint32_t) m->report_version << 16 |
+                                                  repair_report_version(&m->report);
+                        key = rq_hash_mix(rq_hash_mix(key, m->id), m->generation);
+                        key = rq_hash_mix(rq_hash_mix(key, versions), (uint64_t) m->origin << 1 | m->voter);
+                }
         return key | 1;
 }
 
@@ -269,13 +308,15 @@ static outcomes_judgement judge_digests(const outcomes_table *o, const outcomes_
         outcomes_judgement found = {0};
         for (size_t i = m != NULL ? m->digests.count : 0; i > 0; i--) {
                 const outcome_mark *mark = &m->digests.v[i - 1];
-                const point at = { .content = true, .index = mark->index };
+                point at = { .content = true, .database = ANY_DATABASE, .index = mark->index };
+                (void) outcome_marks_find(&o->digested, at.index, &at.database);
                 const poll p = poll_at(o, at);
                 const bool decided = p.decided, equal = p.spoke == 0 || p.hash == mark->hash;
                 const outcomes_judgement j = {
                         .verdict = decided                         ? (equal ? OUTCOMES_EQUAL : OUTCOMES_DIFFERENT)
                                    : equal && p.largest == p.spoke ? OUTCOMES_UNKNOWN
                                                                    : OUTCOMES_UNDECIDED,
+                        .database = at.database,
                         .index = mark->index,
                         .own = mark->hash,
                         .majority = decided ? p.hash : 0,

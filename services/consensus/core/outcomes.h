@@ -2,11 +2,13 @@
  * docs/internals/repair.md#comparison has the reasons. A member can only spoil its own marks. A verdict on a node
  * needs a strict majority of all voters that have said the same.
  *
- * A database and its unverified copies are one lineage, and count once: see outcomes_is_majority(). */
+ * A database and its unverified copies are one lineage, and count once: see outcomes_is_majority(). A snapshot makes
+ * all databases of a node copies, and a repair only one, so lineages differ from database to database. */
 #ifndef RQ_CONSENSUS_OUTCOMES_H
 #define RQ_CONSENSUS_OUTCOMES_H
 
 #include "core/membership.h"
+#include "core/repair_report.h"
 #include "mark_table.h"
 
 enum { OUTCOMES_VERSION_MAX = 31 };
@@ -16,6 +18,9 @@ enum { OUTCOMES_VERSION_MAX = 31 };
 #define ORIGIN_NONE UINT32_C(0)   /* the database is independent */
 #define ORIGIN_UNKNOWN UINT32_MAX /* it may be a copy of any other, and belongs to no lineage */
 uint32_t outcomes_origin_of(const char *node_id); /* neither of those two */
+
+/* In place of a database's number: a member with any repaired copy belongs to no lineage. */
+#define ANY_DATABASE UINT64_MAX
 
 /* What one member has said of itself. */
 typedef struct outcomes_member {
@@ -30,11 +35,14 @@ typedef struct outcomes_member {
         uint64_t generation; /* that of its marks: marks of another generation are of a database that it has no more */
         mark_table marks;
         outcome_marks digests;       /* of pieces of its content; each stands for itself */
+        repair_report report;
+        uint16_t report_version;     /* that its marks go with. If `report` has another one, its lineages are unknown */
 } outcomes_member;
 
 /* {0} is empty. */
 typedef struct outcomes_table {
         outcomes_member members[MEMBERSHIP_COUNT_MAX];
+        outcome_marks digested; /* for the index of each digest of this node, the number of its database */
 } outcomes_table;
 
 void outcomes_done(outcomes_table *o);
@@ -48,17 +56,21 @@ outcomes_member *outcomes_find(outcomes_table *o, raft_id id); /* NULL: it is no
 __extension__ typedef unsigned __int128 outcomes_set; /* of members: bit i stands for members[i] */
 outcomes_set outcomes_set_of(const outcomes_table *o, raft_id id); /* empty: it is no member */
 
-/* The number of lineages in the set. */
-uint32_t outcomes_count_independent(const outcomes_table *o, outcomes_set set);
+/* The number of lineages that the set has of this database. */
+uint32_t outcomes_count_independent(const outcomes_table *o, outcomes_set set, uint64_t database);
 
-/* Whether the set may overrule other members. It needs a strict majority of the voters and of their lineages. A single
- * lineage is enough only if there is a single voter. */
-bool outcomes_is_majority(const outcomes_table *o, outcomes_set set);
+/* Whether the set may overrule other members about this database. It needs a strict majority of the voters and of their
+ * lineages. A single lineage is enough only if there is a single voter. */
+bool outcomes_is_majority(const outcomes_table *o, outcomes_set set, uint64_t database);
 
 /* Adds a member's marks. Those of another generation are forgotten. */
 void outcomes_take(outcomes_table *o, outcomes_member *m, uint64_t generation, const database_mark *marks,
                    size_t count);
 void outcomes_take_digests(outcomes_member *m, uint64_t generation, const outcome_mark *digests, size_t count);
+/* Replaces the member's report. Errors: those of repair_report_decode(). */
+rq_err outcomes_take_report(outcomes_member *m, uint64_t generation, uint16_t version, rq_bytes encoded);
+/* The member's latest marks or digests go with this version of its report. Call this after taking them. */
+void outcomes_expect_report(outcomes_member *m, uint16_t version);
 /* Whether any member has another digest for that index. */
 bool outcomes_contradict(const outcomes_table *o, outcome_mark digest);
 
@@ -71,7 +83,7 @@ typedef enum outcomes_verdict {
 
 typedef struct outcomes_judgement {
         outcomes_verdict verdict;
-        uint64_t database;           /* unless it was judged by content */
+        uint64_t database;           /* ANY_DATABASE for a digest that this node lacks */
         uint64_t index;              /* the newest index at which something can be said */
         uint64_t own, majority;      /* the hashes there; majority: with EQUAL and DIFFERENT */
         uint32_t alike;              /* with DIFFERENT: voters of that majority that have the member's profile */

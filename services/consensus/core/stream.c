@@ -84,6 +84,7 @@ rq_err stream_taken(stream *s, raft_index taken) {
         if (taken >= s->next)
                 return RQ_EPROTO;
         s->has_databases = true;
+        s->taken = taken;
         release(s, taken);
         return RQ_OK;
 }

@@ -34,6 +34,7 @@ typedef struct stream {
         const char *misfit;      /* why, as static text */
         bool foreign;            /* the store is another cluster's */
         rq_uuid id;
+        raft_index taken;        /* Applied.taken_index; it advances although a database stalls */
         bool has_databases;      /* the store has reported ranges */
         bool said_commit;        /* the first COMMITTED was sent */
         raft_index next, applied, checkpoint;

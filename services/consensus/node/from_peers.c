@@ -89,6 +89,11 @@ static void on_relay(void *arg, raft_id from, rq_bytes message) {
         store_relay_on_peer(p->store_relay, from, message);
 }
 
+static rq_err on_repairs(void *arg, const peer_repairs *repairs) {
+        const parts *p = arg;
+        return divergence_on_repairs(p->divergence, repairs);
+}
+
 static void on_alarms(void *arg, raft_id from, bool asks, rq_bytes list) {
         const parts *p = arg;
         member_alarms_on_peer(p->member_alarms, from, asks, list);
@@ -238,6 +243,6 @@ void from_peers_route(parts *p, peers_options *options) {
         };
         options->outcomes = (peers_outcomes) {
                 .on_profile = on_profile, .on_outcomes = on_outcomes, .on_refuted = on_refuted, .on_clock = on_clock,
-                .on_released = on_released, .on_obstacle = on_obstacle, .arg = p,
+                .on_released = on_released, .on_obstacle = on_obstacle, .on_repairs = on_repairs, .arg = p,
         };
 }

@@ -1,6 +1,7 @@
 #include "node/from_store.h"
 
 #include "consensus.pb-c.h"
+#include "context/own_report.h"
 #include "context/store_stream.h"
 #include "digest_entry.h"
 #include "requests/load_refusal.h"
@@ -8,6 +9,7 @@
 enum {
         SMALL_BODY_BYTES    = 256,
         SNAPSHOT_BODY_BYTES = 512,
+        DIGEST_BODY_BYTES   = 1024,
         APPLIED_BODY_BYTES  = 8192,
         FULL_BODY_BYTES     = 256 * 1024,
         REPAIR_BODY_BYTES   = 1024 * 1024,
@@ -52,7 +54,7 @@ static rq_err on_fetch(void *arg, ipc_link *link, const ipc_frame *frame) {
         };
         p->node->store.out = body->out;
         p->node->store.damaged = false; /* APPLIED follows */
-        (void) damaged_set(p->damaged, NULL, 0); /* so does REPAIR_STATE */
+        repair_report_done(&p->node->store.report); /* so does REPAIR_STATE */
         purge_on_store(p->purge, body->history, body->forgotten_us);
         bool valid = read_uuid(body->database_id, &fetch.database_id);
         const peer_profile profile = profile_of(body);
@@ -144,9 +146,12 @@ static rq_err on_repair_state(void *arg, ipc_link *link, const ipc_frame *frame)
         Rq__RepairState *body = rq__repair_state__unpack(NULL, frame->body.size, frame->body.data);
         if (body == NULL)
                 return RQ_EPROTO;
-        const rq_err r = damaged_set(p->damaged, body->unwritable, body->n_unwritable);
-        if (r >= 0 && body->withdraws_marks)
+        const rq_err r = own_report_set(p->node, body);
+        if (r >= 0 && body->withdraws_marks) {
                 divergence_withdraw(p->divergence);
+                snapshot_sends_store_gone(p->snapshot_sends); /* they were checked with the previous copy */
+        }
+        divergence_on_report(p->divergence);
         rq__repair_state__free_unpacked(body, NULL);
         return r;
 }
@@ -178,7 +183,7 @@ static const ipc_rule store_rules[] = {
         { IPC_SNAPSHOT_CHUNK,  IPC_STORE, SNAPSHOT_BODY_BYTES, PEER_SNAPSHOT_DATA_MAX, on_snapshot_chunk },
         { IPC_SNAPSHOT_FAILED, IPC_STORE, SNAPSHOT_BODY_BYTES, 0, on_snapshot_failed },
         { IPC_INSTALL_STATE,   IPC_STORE, SNAPSHOT_BODY_BYTES, 0, on_install_state },
-        { IPC_DIGEST,     IPC_STORE, SNAPSHOT_BODY_BYTES, DIGEST_POSITION_BYTES_MAX, on_digest },
+        { IPC_DIGEST,     IPC_STORE, DIGEST_BODY_BYTES, DIGEST_POSITION_BYTES_MAX, on_digest },
         { IPC_FETCH,      IPC_STORE, SMALL_BODY_BYTES, 0, on_fetch },
         { IPC_APPLIED,    IPC_STORE, APPLIED_BODY_BYTES, 0, on_applied },
         { IPC_DATABASES_FULL, IPC_STORE, FULL_BODY_BYTES, 0, on_databases_full },

@@ -6,7 +6,6 @@
 #define RQ_CONSENSUS_PARTS_H
 
 #include "admission/admission.h"
-#include "admission/damaged.h"
 #include "admission/disk_space.h"
 #include "admission/size_limits.h"
 #include "cluster/backups.h"
@@ -109,11 +108,9 @@
         PART(storage,          node)                                                                                   \
         PART(shutdown,         node, priority, removals, storage)                                                      \
         /* These have no step. */                                                                                      \
-        PART(admission,        node, damaged, disk_space, late_node, left_behind, roster, safety, size_limits,         \
-                               storage)                                                                                \
+        PART(admission,        node, disk_space, late_node, left_behind, roster, safety, size_limits, storage)         \
         PART(apart,            node, enrollment, left_behind)                                                          \
         PART(condition,        node, log_release, safety, shutdown, storage)                                           \
-        PART(damaged,          node)                                                                                   \
         PART(directory,        node, left_behind, log_release, old_copies, roster, snapshot_receipt, snapshot_sends,   \
                                storage)                                                                                \
         PART(disk_space,       node, storage)                                                                          \

@@ -63,6 +63,7 @@ typedef enum peer_type {
         PEER_HORIZON         = 125, /* asks or tells what stores have made visible (minor 8) */
         PEER_PREFERENCE      = 130, /* whether the sender could lead, or why leadership moves (minor 10) */
         PEER_RELAY           = 131, /* from the sender's store to the receiver's (minor 10) */
+        PEER_REPAIRS         = 132, /* the sender's damaged and repaired databases (minor 10) */
         PEER_SAFETY          = 119, /* with a witness: on which disks the last writes are (minor 7) */
         PEER_PROFILE         = 112, /* what the sender's outcomes depend on (minor 3, like the next two) */
         PEER_OUTCOMES        = 113, /* the sender's marks of its running hash of outcomes */

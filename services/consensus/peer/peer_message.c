@@ -76,6 +76,7 @@ bool peer_type_limits(uint16_t type, uint32_t *ret_body_bytes_max, uint32_t *ret
                 body = PEER_OUTCOMES_BYTES;
                 payload = PEER_OUTCOMES_MARKS_MAX * PEER_OUTCOMES_MARK_BYTES;
                 break;
+        case PEER_REPAIRS: body = PEER_REPAIRS_BYTES; payload = REPORT_BYTES_MAX; break;
         case PEER_CLOCK: body = PEER_CLOCK_BYTES; break;
         case PEER_RELEASED: body = PEER_RELEASED_BYTES; break;
         case PEER_REFUTED: body = PEER_REFUTED_BYTES; break;

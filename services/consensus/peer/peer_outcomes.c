@@ -38,7 +38,8 @@ size_t peer_outcomes_encode(const peer_outcomes *outcomes, uint8_t out[static PE
                             uint8_t payload[static PEER_OUTCOMES_MARKS_MAX * PEER_OUTCOMES_MARK_BYTES]) {
         put_head(out, outcomes->from, outcomes->to);
         rq_put_u64(out + 16, outcomes->generation);
-        rq_put_u32(out + 24, outcomes->count);
+        rq_put_u16(out + 24, (uint16_t) outcomes->count);
+        rq_put_u16(out + 26, outcomes->report_version);
         rq_put_u32(out + 28, outcomes->origin);
         const bool is_short = outcomes->count == 0 || outcomes->marks[outcomes->count - 1].database == 0;
         const size_t mark_bytes = is_short ? SHORT_MARK_BYTES : PEER_OUTCOMES_MARK_BYTES;
@@ -57,7 +58,7 @@ rq_err peer_outcomes_decode(rq_bytes body, rq_bytes payload, peer_outcomes *ret_
         database_mark previous = {0};
         if (body.size != PEER_OUTCOMES_BYTES)
                 return RQ_EPROTO;
-        const uint32_t count = rq_get_u32(in + 24);
+        const uint32_t count = rq_get_u16(in + 24);
         const bool is_short = payload.size == (size_t) count * SHORT_MARK_BYTES;
         const size_t mark_bytes = is_short ? SHORT_MARK_BYTES : PEER_OUTCOMES_MARK_BYTES;
         if (count > PEER_OUTCOMES_MARKS_MAX || payload.size != count * mark_bytes)
@@ -67,6 +68,7 @@ rq_err peer_outcomes_decode(rq_bytes body, rq_bytes payload, peer_outcomes *ret_
         ret_outcomes->to = rq_get_u64(in + 8);
         ret_outcomes->generation = rq_get_u64(in + 16);
         ret_outcomes->origin = rq_get_u32(in + 28);
+        ret_outcomes->report_version = rq_get_u16(in + 26);
         ret_outcomes->count = count;
         for (uint32_t i = 0; i < count; i++) {
                 const uint8_t *at = payload.data + i * mark_bytes;
@@ -77,6 +79,21 @@ rq_err peer_outcomes_decode(rq_bytes body, rq_bytes payload, peer_outcomes *ret_
                 ret_outcomes->marks[i] = previous = mark;
         }
         return is_short || previous.database != 0 ? RQ_OK : RQ_EPROTO;
+}
+
+void peer_repairs_encode(const peer_repairs *repairs, uint8_t out[static PEER_REPAIRS_BYTES]) {
+        put_head(out, repairs->from, repairs->to);
+        rq_put_u64(out + 16, repairs->generation);
+        rq_put_u64(out + 24, repairs->version);
+}
+
+rq_err peer_repairs_decode(rq_bytes body, rq_bytes payload, peer_repairs *ret_repairs) {
+        const uint8_t *in = body.data;
+        if (body.size != PEER_REPAIRS_BYTES || rq_get_u64(in + 24) > UINT16_MAX)
+                return RQ_EPROTO;
+        *ret_repairs = (peer_repairs) { .from = rq_get_u64(in), .to = rq_get_u64(in + 8), .report = payload,
+                                        .generation = rq_get_u64(in + 16), .version = rq_get_u16(in + 24) };
+        return RQ_OK;
 }
 
 void peer_refuted_encode(const peer_refuted *refuted, uint8_t out[static PEER_REFUTED_BYTES]) {

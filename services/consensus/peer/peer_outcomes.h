@@ -13,6 +13,7 @@ enum {
         PEER_OUTCOMES_BYTES      = 32,
         PEER_OUTCOMES_MARK_BYTES = 24, /* at most */
         PEER_OUTCOMES_MARKS_MAX  = 64, /* in one frame */
+        PEER_REPAIRS_BYTES       = 32,
         PEER_REFUTED_BYTES       = 48,
         PEER_CLOCK_BYTES         = 24,
         PEER_OBSTACLE_BYTES      = 40,
@@ -39,6 +40,7 @@ typedef struct peer_outcomes {
         bool content;              /* DIGESTS; by the frame's type */
         uint64_t generation;
         uint32_t origin;           /* of the sender's database; version 0.3 sends ORIGIN_NONE */
+        uint16_t report_version;   /* of the sender's REPAIRS that apply to these marks; 0: none do */
         /* At most PEER_OUTCOMES_MARKS_MAX. 0, for DIGESTS only: what was known is forgotten. */
         uint32_t count;
         /* By rising database, and then index. Digests, and all marks before minor 9, have database 0. */
@@ -48,6 +50,15 @@ typedef struct peer_outcomes {
 size_t peer_outcomes_encode(const peer_outcomes *outcomes, uint8_t out[static PEER_OUTCOMES_BYTES],
                             uint8_t payload[static PEER_OUTCOMES_MARKS_MAX * PEER_OUTCOMES_MARK_BYTES]);
 rq_err peer_outcomes_decode(rq_bytes body, rq_bytes payload, peer_outcomes *ret_outcomes);
+
+typedef struct peer_repairs {
+        raft_id from, to;
+        uint64_t generation;
+        uint16_t version;
+        rq_bytes report; /* the payload, for repair_report_decode() */
+} peer_repairs;
+void peer_repairs_encode(const peer_repairs *repairs, uint8_t out[static PEER_REPAIRS_BYTES]);
+rq_err peer_repairs_decode(rq_bytes body, rq_bytes payload, peer_repairs *ret_repairs);
 
 typedef struct peer_refuted {
         raft_id from, to;

@@ -139,6 +139,7 @@ typedef struct peers_snapshots {
 typedef struct peers_outcomes {
         void (*on_profile)(void *arg, const peer_profile *profile);
         void (*on_outcomes)(void *arg, const peer_outcomes *outcomes);
+        rq_err (*on_repairs)(void *arg, const peer_repairs *repairs); /* its report is unchecked */
         void (*on_refuted)(void *arg, const peer_refuted *refuted);
         void (*on_clock)(void *arg, const peer_clock *clock);
         void (*on_released)(void *arg, const peer_released *released);
@@ -291,6 +292,7 @@ rq_err peers_send_snapshot_wanted(peers *p, const peer_snapshot_wanted *wanted);
 rq_err peers_send_profile(peers *p, const peer_profile *profile);
 rq_err peers_send_outcomes(peers *p, const peer_outcomes *outcomes);
 rq_err peers_send_refuted(peers *p, const peer_refuted *refuted);
+rq_err peers_send_repairs(peers *p, const peer_repairs *repairs); /* minor 10 */
 rq_err peers_send_clock(peers *p, const peer_clock *clock); /* minor 4 */
 rq_err peers_send_released(peers *p, const peer_released *released); /* minor 5 */
 rq_err peers_send_obstacle(peers *p, const peer_obstacle *obstacle); /* an older build skips it */

@@ -13,6 +13,8 @@ enum {
         REPLICAS_TURN_BYTES  = 2 * 1024 * 1024,   /* sent to all of them before the loop pauses for other work */
         REPLICAS_PAUSE_US    = 1000,
         RELAYED_BYTES_MAX    = 10 * 1024 * 1024, /* for one member: two transfers have 4 MiB in flight each */
+        RELAYED_SMALL_BYTES  = 1024,
+        RELAYED_SHARE        = 8,                /* one relayed byte for so many of entries, at least */
         ALL_RELAYED_BYTES_MAX = 2 * RELAYED_BYTES_MAX,
 };
 
@@ -65,26 +67,10 @@ static rq_err send_records(peers *p, raft_id to, uint16_t type, rq_bytes body, c
                                  : peers_send_on(p, link, &header, body, pieces, piece_count);
 }
 
-rq_err peers_send_append(peers *p, const raft_message *message, const rq_bytes *pieces, size_t piece_count) {
-        uint8_t body[PEER_RAFT_BYTES_MAX];
-        rq_assert(message->type == RAFT_MSG_APPEND);
-        const size_t size = peer_raft_encode(message, body);
-        const remote *r = peers_member(p, message->to);
-        const bool is_sealed = r != NULL && r->witness;
-        const peer_compress_key key = { message->term, message->append.previous_index, message->append.count };
-        return send_records(p, message->to, peer_raft_type(message->type), rq_bytes_of(body, size), pieces,
-                            piece_count, is_sealed ? NULL : &key);
-}
-
-rq_err peers_send_forward(peers *p, const driver_forward *forward) {
-        uint8_t body[PEER_FORWARD_BYTES];
-        peer_forward_encode(p->id, forward, body);
-        return send_records(p, forward->to, PEER_FORWARD, rq_bytes_of(body, sizeof body), &forward->body, 1, NULL);
-}
-
 static relayed *take_relayed(remote *r) {
         relayed *first = RQ_LIST_ENTRY(r->relayed.next, relayed, node);
         rq_list_remove(&first->node);
+        r->overtaking_bytes = 0;
         r->relayed_bytes -= sizeof *first + first->size;
         return first;
 }
@@ -94,17 +80,52 @@ void peers_drop_relayed(remote *r) {
                 free(take_relayed(r));
 }
 
-/* Stops once the connection is backed up, which guarantees a call of peers_bulk_drained(). */
+/* A large message waits while the connection is backed up, which guarantees a call of peers_bulk_drained(). */
+static bool may_send_relayed(const remote *r, const peer_link *link) {
+        const size_t size = RQ_LIST_ENTRY(r->relayed.next, relayed, node)->size;
+        return size <= RELAYED_SMALL_BYTES || peer_link_queued_bytes(link) <= PEER_DRAINED_BYTES ||
+               r->overtaking_bytes >= RELAYED_SHARE * size;
+}
+
 static void send_relayed(peers *p, remote *r) {
         const peer_link *link = peers_link_to(r, PEER_BULK);
         uint8_t body[PEER_TURN_BYTES];
-        while (r->relayed_bytes > 0 && link != NULL && peer_link_queued_bytes(link) <= PEER_DRAINED_BYTES) {
+        while (r->relayed_bytes > 0 && link != NULL && may_send_relayed(r, link)) {
                 relayed *first = take_relayed(r);
                 const rq_bytes message = rq_bytes_of(first->data, first->size);
                 peer_turn_encode(p->id, r->id, body);
                 (void) send_records(p, r->id, PEER_RELAY, rq_bytes_of(body, sizeof body), &message, 1, NULL);
                 free(first);
         }
+}
+
+/* A connection that appends keep busy still carries some relayed messages. */
+static rq_err send_entries(peers *p, raft_id to, uint16_t type, rq_bytes body, const rq_bytes *pieces,
+                           size_t piece_count, const peer_compress_key *key) {
+        const rq_err err = send_records(p, to, type, body, pieces, piece_count, key);
+        remote *r = err >= 0 ? peers_member(p, to) : NULL;
+        if (r != NULL && r->relayed_bytes > 0) {
+                r->overtaking_bytes += size_of(pieces, piece_count);
+                send_relayed(p, r);
+        }
+        return err;
+}
+
+rq_err peers_send_append(peers *p, const raft_message *message, const rq_bytes *pieces, size_t piece_count) {
+        uint8_t body[PEER_RAFT_BYTES_MAX];
+        rq_assert(message->type == RAFT_MSG_APPEND);
+        const size_t size = peer_raft_encode(message, body);
+        const remote *r = peers_member(p, message->to);
+        const bool is_sealed = r != NULL && r->witness;
+        const peer_compress_key key = { message->term, message->append.previous_index, message->append.count };
+        return send_entries(p, message->to, peer_raft_type(message->type), rq_bytes_of(body, size), pieces,
+                            piece_count, is_sealed ? NULL : &key);
+}
+
+rq_err peers_send_forward(peers *p, const driver_forward *forward) {
+        uint8_t body[PEER_FORWARD_BYTES];
+        peer_forward_encode(p->id, forward, body);
+        return send_entries(p, forward->to, PEER_FORWARD, rq_bytes_of(body, sizeof body), &forward->body, 1, NULL);
 }
 
 rq_err peers_send_relay(peers *p, raft_id to, rq_bytes message) {

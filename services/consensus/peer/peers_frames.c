@@ -238,6 +238,7 @@ static bool may_be_unlisted(uint16_t type) {
         case PEER_PROFILE:
         case PEER_OUTCOMES:
         case PEER_DIGESTS:
+        case PEER_REPAIRS:
         case PEER_SNAPSHOT_OFFER:
         case PEER_SNAPSHOT_CHUNK: return true;
         default: return false;
@@ -312,6 +313,15 @@ static rq_err take_outcomes(peers_source *in, const peer_header *header, rq_byte
         return RQ_OK;
 }
 
+static rq_err take_repairs(peers_source *in, rq_bytes body, rq_bytes payload) {
+        const peers_outcomes *to = &in->p->o.outcomes;
+        peer_repairs repairs;
+        if (to->on_repairs == NULL || peer_repairs_decode(body, payload, &repairs) < 0 ||
+            repairs.from != in->remote->id || repairs.to != in->p->id)
+                return RQ_EPROTO;
+        return judged(to->on_repairs(to->arg, &repairs));
+}
+
 rq_err peers_take_frame(peers_source *in, const peer_header *header, rq_bytes body, rq_bytes payload) {
         if (header->type == PEER_PING)
                 return take_ping(in, body);
@@ -331,6 +341,8 @@ rq_err peers_take_frame(peers_source *in, const peer_header *header, rq_bytes bo
                 return take_opaque(in, body, payload, in->p->o.changes.on_turn);
         if (header->type == PEER_RELAY)
                 return take_opaque(in, body, payload, in->p->o.changes.on_relay);
+        if (header->type == PEER_REPAIRS)
+                return take_repairs(in, body, payload);
         if (header->type == PEER_BACKUPS)
                 return take_backups(in, body);
         if (header->type == PEER_SAFETY)

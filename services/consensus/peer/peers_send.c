@@ -180,6 +180,13 @@ rq_err peers_send_outcomes(peers *p, const peer_outcomes *outcomes) {
                           rq_bytes_of(body, sizeof body), &payload, 1);
 }
 
+rq_err peers_send_repairs(peers *p, const peer_repairs *repairs) {
+        uint8_t body[PEER_REPAIRS_BYTES];
+        peer_repairs_encode(repairs, body);
+        return send_frame(p, repairs->to, PEER_CONTROL, PEER_REPAIRS, rq_bytes_of(body, sizeof body), &repairs->report,
+                          1);
+}
+
 rq_err peers_send_obstacle(peers *p, const peer_obstacle *obstacle) {
         uint8_t body[PEER_OBSTACLE_BYTES];
         peer_obstacle_encode(obstacle, body);

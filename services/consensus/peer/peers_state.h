@@ -79,6 +79,7 @@ struct remote {
         bool wants_room;            /* on_room() is due when its bulk connection has drained */
         rq_list relayed;            /* messages of peers_send_relay() that wait for its bulk connection */
         size_t relayed_bytes;
+        size_t overtaking_bytes;    /* of entries that were sent while the first of them waited */
         size_t refused_bytes;       /* of an append for which the replicas' queues had no room; 0: none */
         bool wants_snapshot;        /* see peers_snapshot_connect() */
         bool snapshot_rides;        /* on its two-way bulk connection, as on_link() was told */

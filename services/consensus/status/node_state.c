@@ -68,7 +68,8 @@ static bool awaits_lag(struct node_state *s, uint64_t clock_us) {
         }
         if (s->step_index == 0)
                 s->step_index = raft_trail_of(node_raft(s->node))->last;
-        return driver_stream(s->node->driver)->applied < s->step_index;
+        const stream *store = driver_stream(s->node->driver);
+        return store->applied < s->step_index && store->taken < s->step_index;
 }
 
 /* Gateways compute deadlines by the clock of the log, which may be ahead of this machine's. A sample is taken after

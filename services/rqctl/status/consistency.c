@@ -46,6 +46,39 @@ static void show_differences(control *c, const json_value *differences, bool has
                                 "differ\" in the manual");
 }
 
+static const char *repair_text(const json_value *repair) {
+        if (document_is(repair, "running"))
+                return "It is being repaired from another node";
+        if (document_is(repair, "disabled"))
+                return "It stays out of service on that node: see journalctl -t rq-store there";
+        return "No reachable node has an intact copy to repair it from";
+}
+
+static void show_damage(control *c, const json_value *root) {
+        const json_value *more = json_member(root, "more_damaged");
+        for (const json_value *d = json_member(root, "damaged")->first; d != NULL; d = d->next) {
+                const json_value *node = json_member(d, "node"), *name = json_member(d, "database");
+                const json_value *id = json_member(d, "database_id"), *cause = json_member(d, "cause");
+                RQ_CLEANUP(rq_buf_done) rq_buf database = {0};
+                if (name != NULL)
+                        (void) rq_buf_printf(&database, "database \"%.*s\"", size_of(name), text_of(name));
+                else if (document_is(id, "0"))
+                        (void) rq_buf_append_text(&database, "the default database");
+                else
+                        (void) rq_buf_printf(&database, "the database with ID %.*s", size_of(id), text_of(id));
+                session_error(&c->s, "%.*s is damaged on node %.*s: %.*s. %s", (int) database.size,
+                              (const char *) database.data, size_of(node), text_of(node), size_of(cause),
+                              text_of(cause), repair_text(json_member(d, "repair")));
+        }
+        if (more != NULL && !document_is(more, "0"))
+                session_error(&c->s, "%.*s more damaged copies are not listed", size_of(more), text_of(more));
+}
+
+static bool has_damage(const json_value *root) {
+        const json_value *damaged = json_member(root, "damaged");
+        return damaged != NULL && damaged->first != NULL;
+}
+
 static void tell(control *c, const json_value *root) {
         const json_value *differences = json_member(root, "differences"), *silent = json_member(root, "silent");
         const json_value *tables = json_member(root, "tables"), *rows = json_member(root, "rows");
@@ -54,12 +87,14 @@ static void tell(control *c, const json_value *root) {
         join(&names, silent);
         if (differences != NULL && differences->first != NULL)
                 show_differences(c, differences, databases != NULL);
-        else
+        else if (!has_damage(root))
                 (void) fprintf(c->s.out, "%s have the same content: %.*s%s%.*s table%s, %.*s row%s.\n",
                                names.size > 0 ? "The nodes that responded" : "All nodes", size_of(databases),
                                text_of(databases), databases != NULL ? " databases, " : "", size_of(tables),
                                text_of(tables), document_is(tables, "1") ? "" : "s", size_of(rows), text_of(rows),
                                document_is(rows, "1") ? "" : "s");
+        if (has_damage(root))
+                show_damage(c, root);
         if (names.size > 0)
                 session_error(&c->s, "not compared, because they are unreachable or lagging: %.*s", (int) names.size,
                               (const char *) names.data);
@@ -75,7 +110,8 @@ static void put_document(control *c, const json_value *root) {
         (void) fprintf(c->s.out, "%.*s\n", (int) answer.body.size, (const char *) answer.body.data);
         const json_value *differences = json_member(root, "differences"), *silent = json_member(root, "silent");
         c->s.failed = c->s.failed || answer.status != 200 || differences == NULL || differences->first != NULL ||
-                      silent == NULL || silent->first != NULL || !document_is(json_member(root, "unread"), "0");
+                      silent == NULL || silent->first != NULL || !document_is(json_member(root, "unread"), "0") ||
+                      has_damage(root);
 }
 
 void control_consistency(control *c, int count, char **words) {

@@ -190,16 +190,66 @@ static void test_a_lineage_counts_once(void **state) {
         (void) state;
         world *w = world_of(5, 1);
         set_origin(w, 1, outcomes_origin_of("a"));
-        assert_false(outcomes_is_majority(&w->table, 0x07)); /* two of four lineages */
-        assert_true(outcomes_is_majority(&w->table, 0x0e));  /* the copy stands in for its source */
+        assert_false(outcomes_is_majority(&w->table, 0x07, 0)); /* two of four lineages */
+        assert_true(outcomes_is_majority(&w->table, 0x0e, 0));  /* the copy stands in for its source */
         set_origin(w, 2, outcomes_origin_of("a"));
-        assert_false(outcomes_is_majority(&w->table, 0x27)); /* a learner adds no vote, */
-        assert_int_equal(outcomes_count_independent(&w->table, 0x27), 2); /* but it can verify */
-        assert_false(outcomes_is_majority(&w->table, 0x18)); /* two of three lineages, but two of five voters */
-        assert_true(outcomes_is_majority(&w->table, 0x0b));
+        assert_false(outcomes_is_majority(&w->table, 0x27, 0)); /* a learner adds no vote, */
+        assert_int_equal(outcomes_count_independent(&w->table, 0x27, 0), 2); /* but it can verify */
+        assert_false(outcomes_is_majority(&w->table, 0x18, 0)); /* two of three lineages, but two of five voters */
+        assert_true(outcomes_is_majority(&w->table, 0x0b, 0));
         set_origin(w, 3, outcomes_origin_of("a"));
         set_origin(w, 4, outcomes_origin_of("a"));
-        assert_false(outcomes_is_majority(&w->table, 0x1f)); /* the learner has the only other database */
+        assert_false(outcomes_is_majority(&w->table, 0x1f, 0)); /* the learner has the only other database */
+        world_free(w);
+}
+
+static void repair(world *w, size_t who, uint64_t database, size_t source) {
+        uint8_t encoded[4 + REPORT_DATABASE_BYTES] = { 1 };
+        rq_put_u64(encoded + 4, database);
+        rq_put_u64(encoded + 12, w->ids[source]);
+        assert_int_equal(outcomes_take_report(outcomes_find(&w->table, w->ids[who]), 1, 1,
+                                              rq_bytes_of(encoded, sizeof encoded)), RQ_OK);
+}
+
+static void test_a_repaired_copy_counts_once_for_its_database(void **state) {
+        (void) state;
+        world *w = world_of(3, 0);
+        outcomes_member *copy = outcomes_find(&w->table, w->ids[2]);
+        repair(w, 2, 7, 0);
+        assert_int_equal(outcomes_count_independent(&w->table, 0x06, 7), 1); /* its source's origin is unknown */
+        for (size_t i = 0; i < 3; i++)
+                take(w, i, 1, (database_mark) { 7, 1024, i == 1 ? RIGHT : WRONG });
+        assert_int_equal(verdict(w, 1), OUTCOMES_UNDECIDED);
+        assert_true(outcomes_is_majority(&w->table, 0x06, 7));
+        assert_true(outcomes_is_majority(&w->table, 0x05, 8));
+        assert_false(outcomes_is_majority(&w->table, 0x05, ANY_DATABASE));
+
+        set_origin(w, 0, outcomes_origin_of("b")); /* a copy of a copy */
+        assert_int_equal(outcomes_count_independent(&w->table, 0x07, 7), 1);
+        set_origin(w, 0, ORIGIN_NONE);
+
+        outcomes_expect_report(copy, 2); /* which is lost */
+        assert_false(outcomes_is_majority(&w->table, 0x05, 8));
+        outcomes_expect_report(copy, 0); /* it is confirmed */
+        assert_true(refuted(w, 1));
+        world_free(w);
+}
+
+static void test_digests_finish_in_any_order(void **state) {
+        (void) state;
+        world *w = world_of(3, 0);
+        for (size_t i = 0; i < 3; i++) {
+                digest(w, i, 1200, i == 1 ? WRONG : RIGHT);
+                for (uint64_t index = 1100; index < 1103; index++)
+                        digest(w, i, index, OTHER);
+        }
+        assert_true(refuted(w, 1));
+        repair(w, 2, 7, 0);
+        assert_false(refuted(w, 1)); /* the digest may be of database 7 */
+        outcome_marks_insert(&w->table.digested, (outcome_mark) { 1200, 8 });
+        assert_true(refuted(w, 1));
+        outcome_marks_insert(&w->table.digested, (outcome_mark) { 1200, 7 });
+        assert_false(refuted(w, 1));
         world_free(w);
 }
 
@@ -472,6 +522,8 @@ int main(void) {
                 cmocka_unit_test(test_the_summary_claims_only_what_was_compared),
                 cmocka_unit_test(test_exactly_the_wrong_node_is_refuted),
                 cmocka_unit_test(test_a_table_is_bounded),
+                cmocka_unit_test(test_a_repaired_copy_counts_once_for_its_database),
+                cmocka_unit_test(test_digests_finish_in_any_order),
                 cmocka_unit_test(test_members_come_and_go),
                 cmocka_unit_test(test_marks_on_the_wire_are_strict),
                 cmocka_unit_test(test_profiles_and_refutations_are_strict),

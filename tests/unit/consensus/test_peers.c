@@ -113,6 +113,16 @@ static void test_relayed_messages_are_bounded_and_yield_to_appends(void **state)
         assert_int_equal(peers_send_append(w->n[0].peers, &a, &message, 1), RQ_OK);
         RUN_UNTIL(w, w->n[1].relayed == sent && w->n[1].messages == 1);
         assert_int_equal(w->n[1].relayed_at_message, 2);
+
+        /* Appends that never let the connection drain don't starve them. */
+        for (int i = 0; i < 4; i++)
+                assert_int_equal(peers_send_append(w->n[0].peers, &a, &message, 1), RQ_OK);
+        assert_int_equal(peers_send_relay(w->n[0].peers, w->n[1].id, message), RQ_OK);
+        for (int i = 0; i < 9; i++)
+                assert_int_equal(peers_send_append(w->n[0].peers, &a, &message, 1), RQ_OK);
+        RUN_UNTIL(w, w->n[1].messages == 14);
+        assert_int_equal(w->n[1].relayed_at_message, sent + 1);
+
         while (peers_send_relay(w->n[0].peers, w->n[2].id, message) == RQ_OK)
                 continue; /* these are freed with the member */
 }
