@@ -11,8 +11,8 @@ target_link_libraries(rq_share PUBLIC rq_base PRIVATE Threads::Threads)
 add_library(rq_share_report STATIC share/report.c)
 target_link_libraries(rq_share_report PUBLIC rq_share PkgConfig::JANSSON)
 
-add_library(rq_folder STATIC folder/aside.c)
-target_link_libraries(rq_folder PUBLIC rq_base)
+add_library(rq_folder STATIC folder/aside.c folder/owner.c)
+target_link_libraries(rq_folder PUBLIC rq_base PRIVATE rq_log)
 
 add_library(rq_log STATIC log/log.c log/log_flood.c log/log_journal.c log/log_record.c log/log_sink.c)
 target_link_libraries(rq_log PUBLIC rq_base PRIVATE Threads::Threads)

@@ -201,6 +201,7 @@ void config_print_help(const char *program, bool all) {
                               "                              directory or a SQLite file\n"
                               "  rqd verify-backup           check that a backup can be restored\n"
                               "  rqd recover                 recover from the permanent loss of a majority\n"
+                              "  rqd accept-damage           accept damaged pages, to salvage a database\n"
                               "  rqd help, rqd version       the same as --help and --version\n");
         if (users != 0)
                 (void) printf("\nAll programs of a node accept the same flags. %s uses these:\n", program);

@@ -63,14 +63,15 @@ static void print_help(void) {
         (void) printf("Usage: rqd doctor [options] [flags] [DATA_DIR]\n"
                       "\n"
                       "Checks a node's configuration, directories, disk, clock, limits, ports and\n"
-                      "certificates, and the other members of its cluster. Changes nothing.\n"
+                      "certificates, and the other members of its cluster. On a stopped node, it also\n"
+                      "verifies the page checksums of all databases. Changes nothing.\n"
                       "\n"
                       "Takes the same flags, configuration file and environment as the node (rqd\n"
                       "--help). Without any, it checks the packaged node: /etc/rq/rq.conf, /run/rq and\n"
                       "/var/lib/rq.\n"
                       "\n"
                       "  --json              print the results as JSON\n"
-                      "  --quick             skip the disk benchmark\n"
+                      "  --quick             skip the disk benchmark and the page checksums\n"
                       "  --credentials FILE  name:password of a user with the \"status\" permission,\n"
                       "                      for nodes that use -auth\n"
                       "  --ca-cert FILE      CA of the nodes' HTTPS certificates, used with\n"
@@ -182,6 +183,8 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
         check_ports(f, config, &own, status);
         if (check_running(f, config, &user, &own, status) && own.running && !own.wants_certificate)
                 check_nodes(f, config, &user, &own);
+        if (!own.running && !w->quick)
+                check_pages(f, config);
         check_certificates(f, config, status);
         check_backup(f, config, argv, status);
         check_writes(f, json_object_get(json_object_get(status, "store"), "raft"));

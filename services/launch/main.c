@@ -167,6 +167,8 @@ int main(int argc, char **argv) {
         (void) signal(SIGXFSZ, SIG_IGN); /* its locks, its reports and standard error are files, too */
         if (kind == COMMAND_RECOVER)
                 return become("rq-consensus", argv);
+        if (kind == COMMAND_STORE)
+                return become("rq-store", argv);
         if (kind == COMMAND_BACKUP)
                 return become("rq-backup", argv);
         if (kind == COMMAND_WRONG)

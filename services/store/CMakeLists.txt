@@ -2,7 +2,7 @@
 file(GLOB rooms CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
      status/*.c snapshots/*.c change_readers/*.c replication/*.c state/*.c retention/*.c requests/*.c
      registry/*.c read/*.c database/*.c branches/*.c transactions/*.c apply/*.c load/*.c execute/*.c undo/*.c undo_released/*.c
-     changes/*.c transfer/*.c compare/*.c storage/*.c history/*.c disk/*.c sqlite/*.c core/*.c)
+     commands/*.c changes/*.c transfer/*.c compare/*.c storage/*.c history/*.c disk/*.c sqlite/*.c core/*.c)
 add_library(rq_store_parts STATIC ${rooms} databases.c dispatch.c service.c watchdog.c)
 target_include_directories(rq_store_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_store_parts PUBLIC rq_archive rq_base rq_config rq_database rq_folder rq_ipc rq_log rq_loop rq_proto rq_service rq_share rq_sqlite Threads::Threads m

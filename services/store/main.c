@@ -1,6 +1,7 @@
 /* rq-store: owns the database file; applies what is committed, answers reads. */
 #include <string.h>
 
+#include "commands/page_commands.h"
 #include "service.h"
 #include "transfer/restored.h"
 
@@ -9,5 +10,9 @@ int main(int argc, char **argv) {
                 return restored_main(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "settings") == 0)
                 return restored_settings_main(argc - 1, argv + 1);
+        if (argc > 1 && strcmp(argv[1], "verify-pages") == 0)
+                return verify_pages_main(argc - 1, argv + 1);
+        if (argc > 1 && strcmp(argv[1], "accept-damage") == 0)
+                return accept_damage_main(argc - 1, argv + 1);
         return rq_service_main(argc, argv, &store_service);
 }

@@ -1,7 +1,6 @@
 #include "commands/recover.h"
 
 #include <fcntl.h>
-#include <grp.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/file.h>
@@ -12,6 +11,7 @@
 #include "base/cleanup.h"
 #include "commands/rejoining.h"
 #include "commands/roll_call.h"
+#include "folder/owner.h"
 #include "io/base_file.h"
 #include "io/read_only_io.h"
 #include "io/succession_file.h"
@@ -222,21 +222,6 @@ static int usage(const char *problem) {
         return RQ_EXIT_CONFIG;
 }
 
-/* Becomes the user that owns the folder. The service isn't root, and couldn't open the files that
- * root would make here. */
-static rq_err become_owner(int dir_fd, const char *dir_path) {
-        struct stat st;
-        if (fstat(dir_fd, &st) != 0)
-                return rq_log_error(rq_err_from_errno(errno), "Cannot look at %s", dir_path);
-        if (geteuid() != 0 || st.st_uid == 0)
-                return RQ_OK;
-        if (setgroups(0, NULL) != 0 || setgid(st.st_gid) != 0 || setuid(st.st_uid) != 0)
-                return rq_log_error(rq_err_from_errno(errno),
-                                    "Cannot go on as the owner of %s, user %lu: run this as that user", dir_path,
-                                    (unsigned long) st.st_uid);
-        return RQ_OK;
-}
-
 /* Locks a folder by the lock file that whoever runs there has made. Without that file nobody runs
  * there, and none is made. */
 static rq_err lock_if_there(int folder_fd, const char *name, const char *path, int *ret_fd) {
@@ -292,7 +277,7 @@ static int run(const wish *w) {
         if (w->rebuild)
                 return rebuild(data_fd, dir_fd, data_dir, path, w->force) < 0 ? RQ_EXIT_FAILURE : 0;
         const long long db_bytes = fstatat(data_fd, "store/db.sqlite", &db, 0) == 0 ? (long long) db.st_size : -1;
-        if (become_owner(dir_fd, path) < 0)
+        if (rq_become_owner(dir_fd, path) < 0)
                 return RQ_EXIT_FAILURE;
         return recover_alone(dir_fd, path, db_bytes, w->yes, w->force) < 0 ? RQ_EXIT_FAILURE : 0;
 }

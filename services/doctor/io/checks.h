@@ -67,6 +67,9 @@ void check_discovery(findings *f, const rq_config *config, char *const *argv, co
 /* Its part: flags that the data there doesn't allow any more. */
 void check_data(findings *f, const rq_config *config);
 
+/* On a stopped node: do the pages of its databases match their checksums? It reads all of them. */
+void check_pages(findings *f, const rq_config *config);
+
 /* Dates, keys and modes of the files that the flags name; and whether the node, if it runs, uses them. */
 void check_certificates(findings *f, const rq_config *config, const json_t *status);
 

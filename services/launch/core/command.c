@@ -11,6 +11,7 @@
 static const struct { const char *word; command_kind kind; const char *meant; } commands[] = {
         { "doctor",  COMMAND_DOCTOR,  "did you mean rqd doctor?" },
         { "recover", COMMAND_RECOVER, "did you mean rqd recover?" },
+        { "accept-damage", COMMAND_STORE, "did you mean rqd accept-damage?" },
         { "backup-now", COMMAND_BACKUP, "did you mean rqd backup-now?" },
         { "restore", COMMAND_BACKUP, "did you mean rqd restore?" },
         { "verify-backup", COMMAND_BACKUP, "did you mean rqd verify-backup?" },

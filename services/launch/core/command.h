@@ -6,7 +6,7 @@
 
 typedef enum command_kind {
         COMMAND_NONE,       /* a data directory */
-        COMMAND_DOCTOR, COMMAND_RECOVER, COMMAND_BACKUP,
+        COMMAND_DOCTOR, COMMAND_RECOVER, COMMAND_STORE, COMMAND_BACKUP,
         COMMAND_HELP, COMMAND_VERSION,
         COMMAND_WRONG,      /* a data directory only if it is there already */
 } command_kind;

@@ -369,7 +369,7 @@ rq_err page_sums_build(const files_io *io, int folder_fd, const char *name, int 
         RQ_CLEANUP(rq_freep) uint8_t *data = malloc(BUILD_BYTES);
         const uint32_t page_size = facts->page_size;
         rq_err r = data == NULL ? RQ_ENOMEM : page_sums_create(io, folder_fd, name, 0, &s);
-        if (r < 0)
+        if (s == NULL)
                 return r;
         for (uint64_t offset = 0; r >= 0 && offset < facts->bytes; offset += BUILD_BYTES) {
                 size_t size = 0;
