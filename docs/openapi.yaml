@@ -2667,7 +2667,7 @@ paths:
 
         A node stays ready during a long write, even if [queries time out](http-api.md#reads-and-consistency-levels) waiting for that write. A node stops being ready if it lags behind another node for 10 s, or if applying writes fails or hangs for 5 s.
 
-        `/databases/NAME/readyz` applies these rules to one [named database](databases.md), and needs the same permission. Plain `/readyz` also fails while the node catches up with a named database, and `sync` waits for their acknowledged writes. A long write or damage in a named database doesn't make it fail.
+        `/databases/NAME/readyz` applies these rules to one [named database](databases.md), and needs the same permission. Plain `/readyz` also fails while the node catches up with a named database, and `sync` waits for their acknowledged writes. A long write in a named database doesn't make it fail, and neither does a damaged page in any database.
 
         Use `/readyz` as a [load balancer's](proxy.md#load-balancers) health check. With authentication, send credentials, or grant the `ready` permission to everyone (user `*`). `OPTIONS` without an `Origin` header is treated as `GET`, so HAProxy's `option httpchk /readyz` works too.
 
@@ -3866,7 +3866,7 @@ components:
     Older:
       description: One of the node's services must be upgraded first. Nothing was done
     Unavailable:
-      description: Nothing was done. Try again, or ask another node
+      description: Nothing was done. Try again, or ask another node. With the code `DATABASE_DAMAGED`, only another node can serve the request until this one is repaired
     TimedOut:
       description: The request timed out. The message says whether a write may have been applied
   schemas:

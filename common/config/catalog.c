@@ -239,6 +239,8 @@ static const rq_flag flags[] = {
         BYTES("history-limit", "0", STORE,
               "disk space for history; the oldest is deleted first; 0: a tenth of the disk",
               IN(LIMITS), .min = 0, .max = INT64_C(1) << 44),
+        DURATION("scrub-interval", "24h", STORE,
+                 "how often all databases are read in the background to find damage; 0: never", IN(LIMITS), .min = 0),
         NUMBER("max-transactions", "256", STORE,
                "maximum number of open interactive transactions", IN(LIMITS), .min = 1, .max = 4096),
         DURATION("transaction-idle-timeout", "1m", STORE | GATEWAY,

@@ -21,6 +21,7 @@
 #include "replication/outcomes.h"
 #include "replication/repair.h"
 #include "replication/stream.h"
+#include "scrub/scrub.h"
 #include "snapshots/replace.h"
 #include "snapshots/snapshots.h"
 #include "sqlite/cache_budget.h"
@@ -63,6 +64,7 @@ static void on_tick(void *arg) {
         if (s->silent.group != 0)
                 stream_report_soon(s, true);
         horizon_tick(s->horizon);
+        scrub_tick(s->scrub);
         store_tell_access(s, NULL);
         results_tick(s->results);
         reads_tick(s->reads);
@@ -120,6 +122,8 @@ static rq_err start_parts(store *s) {
                 r = horizon_new(s, &s->horizon);
         if (r >= 0)
                 r = change_links_new(s, &s->change_links);
+        if (r >= 0)
+                r = scrub_new(loop, s->router, rq_service_folder_fd(s->service), s->config.scrub_us, &s->scrub);
         if (r < 0)
                 return rq_log_error(r, "Cannot start");
         r = ipc_listen(loop, rq_service_run_dir_fd(s->service), IPC_SOCKET_STORE, &self, &handlers, &s->listener);
@@ -133,6 +137,7 @@ static void store_free(void *state) {
         /* The links go first: their end takes the requests out of everything else. */
         s->listener = ipc_listener_free(s->listener);
         s->snapshots = snapshots_free(s->snapshots);
+        s->scrub = scrub_free(s->scrub);
         s->horizon = horizon_free(s->horizon);
         s->reads = reads_free(s->reads);
         s->results = results_free(s->results);
@@ -216,6 +221,7 @@ static void store_shutdown(void *state) {
         s->stop_by_us = rq_clock_mono_us() + STOP_READS_US;
         rq_service_extend(s->service, STOP_EXTEND_US);
         reads_stop(s->reads);
+        scrub_stop(s->scrub);
         registry_finish(s->registry, STOP_APPLY_US);
         rq_timer_set(&s->tick, TICK_US / 20);
         store_tell_condition(s);

@@ -147,7 +147,7 @@ def comments_say_who_acts():
 ROOMS = {
     "consensus": ["commands", "node", "status", "leadership", "startup", "requests", "replication", "admission", "storage", "membership",
                   "compare", "snapshot", "witness", "cluster", "context", "peer", "io", "core", "raft"],
-    "store": ["commands", "status", "snapshots", "change_readers", "replication", "state", "retention", "requests",
+    "store": ["commands", "status", "snapshots", "change_readers", "replication", "state", "retention", "scrub", "requests",
               "registry", "read", "database", "branches", "transactions", "apply", "load", "undo_released", "undo", "execute", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
     "backup": ["push", "continuous", "upload", "restore", "location", "point_in_time", "chain", "full", "node", "time", "config", "objects"],

@@ -206,12 +206,25 @@ static void add_leader(json_t *store, const gateway *gw) {
         (void) json_object_set_new(store, "ready", json_boolean(view->known && view->ready));
 }
 
+/* The reader may not know the name of every database. */
+static void hide_scrubbed_name(json_t *store, const exchange *ex) {
+        json_t *scrub = json_copy(json_object_get(store, "scrub"));
+        const char *name = json_string_value(json_object_get(scrub, "database"));
+        const uint64_t id = (uint64_t) json_integer_value(json_object_get(scrub, "database_id"));
+        if (name != NULL && name[0] != '\0' && !permit_sees_name(ex, id, name))
+                set_text(scrub, "database", "");
+        (void) json_object_del(scrub, "database_id");
+        if (json_object_set_new(store, "scrub", scrub) < 0)
+                (void) json_object_del(store, "scrub");
+}
+
 static void add_store(json_t *root, const exchange *ex) {
         const gateway *gw = ex->gw;
         json_t *store = add_object(root, "store"), *extensions;
 
         merge_document(store, root, "consensus", documents_of(ex, DOCUMENT_OF_CONSENSUS));
         merge_document(store, root, "store", documents_of(ex, DOCUMENT_OF_STORE));
+        hide_scrubbed_name(store, ex);
         const bool is_described = database_status_select(ex, store);
         /* The value that this gateway applies to transactions. */
         (void) json_object_set_new(json_object_get(store, "settings"), setting_table[DB_SETTING_CONCURRENT].name,

@@ -62,7 +62,8 @@ static retry_verdict judge_response(retry *r, int slot, const attempt_result *a,
         if (is_wrong_node(r, a)) {
                 r->refused |= UINT64_C(1) << slot;
                 /* While the outcome is unknown, the node that knows it may come back. */
-                if (!r->is_bound && ((roster_usable(nodes) & ~r->refused) != 0 || r->is_uncertain))
+                const bool waits = r->is_uncertain && a->status != 410;
+                if (!r->is_bound && ((roster_usable(nodes) & ~r->refused) != 0 || waits))
                         return RETRY_AGAIN;
                 if (has_lost_its_node(r, a, nodes))
                         return RETRY_GIVE_UP;

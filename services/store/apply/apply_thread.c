@@ -331,7 +331,8 @@ static void report_stalled_writes(apply_thread *t) {
         (void) pthread_mutex_lock(&t->mutex);
         for (batch *b = t->first; b != NULL && r >= 0; b = b->next) {
                 const size_t from = b->reported_bytes > b->done_bytes ? b->reported_bytes : b->done_bytes;
-                r = stalled_writes_add(out, rq_bytes_of(b->records.data + from, b->records.size - from), &b->disk_uuid);
+                r = stalled_writes_add(out, rq_bytes_of(b->records.data + from, b->records.size - from), &b->disk_uuid,
+                                       t->options.digester);
                 b->reported_bytes = b->records.size;
         }
         (void) pthread_mutex_unlock(&t->mutex);

@@ -1,5 +1,6 @@
 #include "apply/stalled_writes.h"
 
+#include "compare/digester.h"
 #include "core/marker.h"
 #include "disk/damage.h"
 #include "load_chunk.h"
@@ -31,7 +32,7 @@ static bool is_awaited(const record_header *header, rq_bytes body, const rq_uuid
         return !rq_uuid_is_zero(&chunk.incarnation);
 }
 
-rq_err stalled_writes_add(apply_output *out, rq_bytes records, const rq_uuid *disk_uuid) {
+rq_err stalled_writes_add(apply_output *out, rq_bytes records, const rq_uuid *disk_uuid, digester *digests) {
         record_header header;
         rq_bytes body;
         rq_err r = RQ_OK;
@@ -40,6 +41,8 @@ rq_err stalled_writes_add(apply_output *out, rq_bytes records, const rq_uuid *di
                 apply_result result = { .index = header.index, .spill_fd = -1 };
                 if (is_awaited(&header, body, disk_uuid, &result))
                         r = apply_output_add(out, &result);
+                else if (header.kind == RECORD_DIGEST && !record_is_marker(&header))
+                        digester_decline(digests, header.index, body);
                 records = rq_bytes_of(records.data + size, records.size - size);
         }
         return r;

@@ -8,7 +8,8 @@
 /* Makes an empty output such a one. Its json is the reason, with a NUL. Errors: RQ_ENOMEM. */
 rq_err stalled_writes_begin(apply_output *out, files *f, const store_state *state);
 
-/* Adds a result for each record that a gateway of this node waits for. Errors: RQ_ENOMEM. */
-rq_err stalled_writes_add(apply_output *out, rq_bytes records, const rq_uuid *disk_uuid);
+/* Adds a result for each record that a gateway of this node waits for, and declines the digests that are asked for.
+ * Errors: RQ_ENOMEM. */
+rq_err stalled_writes_add(apply_output *out, rq_bytes records, const rq_uuid *disk_uuid, struct digester *digests);
 
 #endif

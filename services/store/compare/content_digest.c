@@ -536,4 +536,11 @@ rq_err content_digest_of_table(sqlite3 *db, rq_bytes start, uint64_t rows_max, u
         return digest(db, start, rows_max, bytes_max, until_us, true, ret_piece);
 }
 
+/* No name in UTF-8 sorts after that byte. */
+rq_err content_piece_postpone_end(content_piece *piece) {
+        const rq_err r = write_position(TABLE_DONE, "\xff", 0, (rq_bytes) {0}, &piece->next);
+        piece->end = r < 0;
+        return r;
+}
+
 void content_piece_done(content_piece *piece) { rq_buf_done(&piece->next); }

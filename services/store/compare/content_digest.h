@@ -39,6 +39,8 @@ rq_err content_digest(sqlite3 *db, rq_bytes position, uint64_t rows_max, uint64_
 /* The same, but the piece ends with its table at the latest, and the first one is the schema alone. */
 rq_err content_digest_of_table(sqlite3 *db, rq_bytes position, uint64_t rows_max, uint64_t bytes_max, uint64_t until_us,
                                content_piece *ret_piece);
+/* Makes a last piece ask for a further one, which has no rows. Errors: RQ_ENOMEM. */
+rq_err content_piece_postpone_end(content_piece *piece);
 void content_piece_done(content_piece *piece);
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "compare/full_check.h"
 #include "log/log.h"
 #include "sqlite/sqlite_memory.h"
 
@@ -18,6 +19,7 @@ enum {
          * catches up meets many entries that ask for one. */
         REST         = 10,
         NICE         = 10,
+        CHECK_WAIT_US = 250 * 1000, /* well below the time after which consensus asks again */
 };
 
 struct digester {
@@ -29,6 +31,8 @@ struct digester {
         pthread_t thread;
         bool thread_runs;
         uint64_t not_before_us;
+        full_check *check;     /* this thread's; NULL: none is under way */
+        uint64_t checked_tag;  /* of the piece that began the last one */
 
         pthread_mutex_t mutex;
         pthread_cond_t changed;
@@ -47,12 +51,40 @@ static uint64_t cpu_us(void) {
         return (uint64_t) t.tv_sec * 1000000 + (uint64_t) t.tv_nsec / 1000;
 }
 
+static void note_damage(const digester *d, digest_result *result) {
+        if (damage_get(files_damage(d->files), result->damage) < DAMAGE_STRUCTURE)
+                result->damage[0] = '\0';
+}
+
+/* A piece that is asked for again has the same tag. */
+static void begin_check(digester *d, const digest_entry *entry) {
+        if (entry->tag == 0 || entry->position.size > 0 || entry->tag == d->checked_tag)
+                return;
+        d->checked_tag = entry->tag;
+        if (d->check != NULL && full_check_wait(d->check, 0))
+                d->check = full_check_free(d->check);
+        if (d->check == NULL && damage_get(files_damage(d->files), NULL) < DAMAGE_PAGE)
+                d->check = full_check_start(d->files);
+}
+
+/* The check of a large database takes longer than consensus waits for a piece. The comparison therefore stays at this
+ * database, with empty pieces, until the check has ended. */
+static void await_check(digester *d, content_piece *last) {
+        if (full_check_wait(d->check, CHECK_WAIT_US))
+                d->check = full_check_free(d->check);
+        else
+                (void) content_piece_postpone_end(last);
+}
+
 static void digest(digester *d, digest_result *ret_result) {
         digest_entry entry;
         const uint64_t began_us = rq_clock_mono_us(), cpu_began_us = cpu_us();
         *ret_result = (digest_result) { .index = d->index };
         rq_err r = digest_entry_decode(rq_buf_bytes(&d->body), &entry);
         ret_result->tag = r >= 0 ? entry.tag : 0;
+        if (r >= 0)
+                begin_check(d, &entry);
+        (void) damage_was_met(true);
         sqlite_memory_read_begin();
         if (r >= 0)
                 r = (entry.tag != 0 ? content_digest_of_table
@@ -60,6 +92,12 @@ static void digest(digester *d, digest_result *ret_result) {
                                                       began_us + PIECE_US_MAX, &ret_result->piece);
         (void) sqlite3_exec(d->db, "ROLLBACK", NULL, NULL, NULL);
         sqlite_memory_read_end();
+        if (damage_was_met(true)) {
+                ret_result->piece.hash = 0;
+                r = RQ_ECORRUPT;
+        } else if (r == RQ_ECORRUPT) {
+                damage_report(files_damage(d->files), DAMAGE_SUSPECTED, "a comparison has failed with SQLITE_CORRUPT");
+        }
         /* A piece with a row limit belongs to the search for a differing row. */
         if (r >= 0 && d->outcome_hash != 0 && entry.position.size == 0 && entry.rows_max == UINT32_MAX)
                 ret_result->piece.hash = (ret_result->piece.hash ^ d->outcome_hash) ?: 1;
@@ -67,6 +105,9 @@ static void digest(digester *d, digest_result *ret_result) {
                 rq_log_info("A piece of the content isn't compared at index %" PRIu64 ": %s", d->index, rq_err_text(r));
         ret_result->took_us = rq_clock_mono_us() - began_us;
         ret_result->cpu_us = cpu_us() - cpu_began_us;
+        if (d->check != NULL && ret_result->tag != 0 && ret_result->piece.end)
+                await_check(d, &ret_result->piece);
+        note_damage(d, ret_result);
 }
 
 static void *run(void *arg) {
@@ -115,6 +156,22 @@ static bool open_transaction(digester *d) {
         return false;
 }
 
+void digester_decline(digester *d, uint64_t index, rq_bytes body) {
+        digest_result result = { .index = index, .piece.end = true };
+        digest_entry entry;
+        note_damage(d, &result);
+        if (result.damage[0] == '\0' || digest_entry_decode(body, &entry) < 0)
+                return;
+        result.tag = entry.tag;
+        (void) pthread_mutex_lock(&d->mutex);
+        if (!d->busy) {
+                d->result = result;
+                d->busy = d->done = true;
+                rq_wake_signal(d->wake);
+        }
+        (void) pthread_mutex_unlock(&d->mutex);
+}
+
 void digester_begin(digester *d, uint64_t index, uint64_t outcome_hash, rq_bytes body) {
         digest_entry entry;
         const bool awaited = digest_entry_decode(body, &entry) >= 0 && entry.tag != 0; /* somebody waits for it */
@@ -124,8 +181,10 @@ void digester_begin(digester *d, uint64_t index, uint64_t outcome_hash, rq_bytes
         if (!free)
                 return;
         d->body.size = 0;
-        if (rq_buf_append_bytes(&d->body, body) < 0 || !start_thread(d) || !open_transaction(d))
+        if (rq_buf_append_bytes(&d->body, body) < 0 || !start_thread(d) || !open_transaction(d)) {
+                digester_decline(d, index, body);
                 return;
+        }
         (void) pthread_mutex_lock(&d->mutex);
         d->index = index;
         d->outcome_hash = outcome_hash;
@@ -171,6 +230,7 @@ digester *digester_free(digester *d) {
         (void) pthread_mutex_unlock(&d->mutex);
         if (d->thread_runs)
                 (void) pthread_join(d->thread, NULL);
+        (void) full_check_free(d->check);
         content_piece_done(&d->result.piece);
         if (d->db != NULL)
                 (void) sqlite3_close(d->db);

@@ -1,7 +1,10 @@
 #include "compare/soundness.h"
 
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "base/cleanup.h"
 #include "base/utf8.h"
@@ -9,12 +12,13 @@
 #include "database/integrity.h"
 #include "disk/damage.h"
 #include "feature_levels.h"
+#include "history/history.h"
 #include "sqlite/connection.h"
 #include "sqlite/math_functions.h"
 #include "sqlite/text_functions.h"
 #include "sqlite/vector_functions.h"
 
-enum { STEPS_TO_LOOK = 1000, NAME_BYTES_MAX = 120 };
+enum { STEPS_TO_LOOK = 1000, NAME_BYTES_MAX = 120, VERIFIED_BYTES = 2 * 1024 * 1024, NICE = 10 };
 
 typedef struct check {
         sqlite3 *db;
@@ -133,4 +137,49 @@ static int is_set(void *stop) { return stop != NULL && atomic_load((const atomic
 
 rq_err soundness_check(files *f, const atomic_bool *stop) {
         return soundness_check_paced(f, is_set, (void *) (uintptr_t) stop);
+}
+
+rq_err soundness_verify_some_pages(files *f, uint32_t first_page, uint32_t *ret_next, uint32_t *ret_count) {
+        const uint32_t page_size = history_files(files_history(f))->page_size, count = VERIFIED_BYTES / page_size;
+        const rq_err r = files_verify_pages(f, first_page, count, ret_next);
+        if (r < 0)
+                return r;
+        files_stats sizes;
+        files_stats_get(f, &sizes);
+        const uint64_t end = *ret_next != 0 ? *ret_next : sizes.database_bytes / page_size + 1;
+        *ret_count = end <= first_page ? 0 : end - first_page < count ? (uint32_t) (end - first_page) : count;
+        return RQ_OK;
+}
+
+typedef struct thread_start {
+        const char *name;
+        void *(*run)(void *arg);
+        void *arg;
+} thread_start;
+
+static void *begin_thread(void *take_start) {
+        const thread_start start = *(thread_start *) take_start;
+        free(take_start);
+        (void) pthread_setname_np(pthread_self(), start.name);
+        (void) setpriority(PRIO_PROCESS, 0, NICE); /* on Linux this concerns only this thread */
+        return start.run(start.arg);
+}
+
+rq_err soundness_start_thread(const char *name, void *(*run)(void *arg), void *arg, pthread_t *ret_thread) {
+        pthread_attr_t attributes;
+        sigset_t all, before;
+        thread_start *start = malloc(sizeof *start);
+        if (start == NULL)
+                return RQ_ENOMEM;
+        *start = (thread_start) { name, run, arg };
+        (void) pthread_attr_init(&attributes);
+        (void) pthread_attr_setstacksize(&attributes, SOUNDNESS_STACK_BYTES);
+        (void) sigfillset(&all); /* the loop handles signals */
+        (void) pthread_sigmask(SIG_SETMASK, &all, &before);
+        const int e = pthread_create(ret_thread, &attributes, begin_thread, start);
+        (void) pthread_sigmask(SIG_SETMASK, &before, NULL);
+        (void) pthread_attr_destroy(&attributes);
+        if (e != 0)
+                free(start);
+        return e != 0 ? RQ_ENOMEM : RQ_OK;
 }

@@ -8,6 +8,7 @@
 #ifndef RQ_STORE_SOUNDNESS_H
 #define RQ_STORE_SOUNDNESS_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include "storage/files.h"
@@ -20,5 +21,11 @@ rq_err soundness_check(files *f, const atomic_bool *stop);
 
 /* The same, but calls `stops` frequently on this thread. It may sleep, and cancels the check by returning nonzero. */
 rq_err soundness_check_paced(files *f, int (*stops)(void *arg), void *arg);
+
+/* files_verify_pages() for the next few MiB. *ret_count: how many pages that were. */
+rq_err soundness_verify_some_pages(files *f, uint32_t first_page, uint32_t *ret_next, uint32_t *ret_count);
+
+/* Starts a joinable thread of low priority that can run these checks. name: static. Errors: RQ_ENOMEM. */
+rq_err soundness_start_thread(const char *name, void *(*run)(void *arg), void *arg, pthread_t *ret_thread);
 
 #endif

@@ -14,7 +14,7 @@ static uint64_t number_after(const database_catalog *c, uint64_t number) {
 }
 
 void store_digested(store *s, digest_result *result) {
-        uint8_t packed[2 * CONTENT_NAME_BYTES_MAX + DATABASE_NAME_BYTES_MAX + 140];
+        uint8_t packed[2 * CONTENT_NAME_BYTES_MAX + DATABASE_NAME_BYTES_MAX + DAMAGE_TEXT_BYTES + 150];
         const catalog_entry *entry = catalog_find(router_catalog(s->router), result->database);
         const content_piece *piece = &result->piece;
         Rq__Digest body = RQ__DIGEST__INIT;
@@ -26,6 +26,7 @@ void store_digested(store *s, digest_result *result) {
         body.took_us = result->took_us;
         body.first = (char *) (uintptr_t) piece->first;
         body.tag = result->tag;
+        body.damage = result->damage;
         body.bytes = piece->bytes;
         if (result->tag != 0)
                 body.table = (char *) (uintptr_t) piece->table;

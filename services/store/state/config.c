@@ -40,6 +40,7 @@ void store_config_read(const rq_config *config, int folder_fd, store_config *ret
                 .skip_index = (uint64_t) rq_config_int(config, "skip-entry"),
                 .changes_bytes_max = (uint64_t) rq_config_int(config, "changes-limit"),
                 .write_us = (uint64_t) rq_config_duration_us(config, "write-time-limit"),
+                .scrub_us = (uint64_t) rq_config_duration_us(config, "scrub-interval"),
                 .read_memory_bytes = (uint64_t) rq_config_int(config, "max-read-memory"),
                 .cache_bytes = (uint64_t) rq_config_int(config, "cache-size"),
                 .files = {

@@ -22,6 +22,7 @@ typedef struct store_config {
         uint64_t history_bytes_max; /* -history-limit: pages and changes of rows together, */
         uint64_t history_changes_bytes_max; /* and the part of the latter */
         uint64_t write_us;     /* -write-time-limit; 0: none */
+        uint64_t scrub_us;     /* -scrub-interval; 0: no passes */
         files_options files;   /* -fk, -raft-snap, -raft-snap-wal-size, -raft-snap-int, -history-time */
 } store_config;
 

@@ -42,6 +42,7 @@ typedef struct store {
         uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
         reads *reads;
         horizon *horizon;
+        struct scrub *scrub;
         results *results;
         snapshots *snapshots;
         change_links *change_links;

@@ -17,6 +17,7 @@
 #include "json/json_figures.h"
 #include "record.h"
 #include "replication/horizon.h"
+#include "scrub/scrub.h"
 #include "share/global_quota.h"
 #include "share/report.h"
 #include "size_limit.h"
@@ -461,6 +462,7 @@ static void add_figures(json_t *o, const store *s, const apply_status *apply) {
                 (void) json_object_set_new(o, "databases", databases(s));
         (void) json_object_set_new(o, "errors",
                                    json_pack("{s:o, s:o}", "reads", errors(s, false), "writes", errors(s, true)));
+        (void) json_object_set_new(o, "scrub", scrub_json(s->scrub));
         json_t *by_alarm = alarm_databases(s);
         (void) json_object_set_new(o, "alarms", alarms(s, apply, by_alarm));
         (void) json_object_set_new(o, "alarm_databases", by_alarm);

@@ -122,6 +122,25 @@ static void test_the_refusal_of_a_stream_is_never_delivered(void **state) {
         }
 }
 
+static void test_damage_and_lost_history_lead_to_each_node_once(void **state) {
+        static const attempt_result refusals[] = {
+                { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_DATABASE_DAMAGED },
+                { .end = ATTEMPT_RESPONDED, .status = 410, .error = ERROR_GONE },
+        };
+        roster nodes;
+        (void) state;
+        start_healthy(&nodes);
+        for (size_t i = 0; i < COUNT(refusals); i++) {
+                for (retry_mode mode = RETRY_ONCE; mode <= RETRY_LOOKUP; mode++) {
+                        retry r = { .mode = mode }, on_branch = { .mode = mode, .needs_state = true };
+                        for (int slot = 0; slot < NODES; slot++)
+                                assert_int_equal(retry_judge(&r, slot, &refusals[i], &nodes),
+                                                 slot + 1 < NODES ? RETRY_AGAIN : RETRY_DELIVER);
+                        assert_int_equal(retry_judge(&on_branch, 0, &refusals[i], &nodes), RETRY_DELIVER);
+                }
+        }
+}
+
 /* The possible ends of an attempt. effect: 0: it never has one, 1: it may, 2: it always has. */
 static const struct fate { attempt_result result; int effect; } fates[] = {
         { { .end = ATTEMPT_NOT_SENT }, 0 },
@@ -132,6 +151,7 @@ static const struct fate { attempt_result result; int effect; } fates[] = {
         { { .end = ATTEMPT_RESPONDED, .status = 421, .error = ERROR_WRONG_NODE }, 0 },
         { { .end = ATTEMPT_RESPONDED, .status = 429, .error = ERROR_RATE_LIMITED }, 0 },
         { { .end = ATTEMPT_RESPONDED, .status = 500, .error = ERROR_RESULT_LOST }, 2 },
+        { { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_DATABASE_DAMAGED }, 0 },
         { { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_DISK_FULL }, 0 },
         { { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_NO_LEADER }, 0 },
         { { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_STOPPING }, 0 },
@@ -393,7 +413,9 @@ static void test_a_refusal_ends_what_its_credential_held_before(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_choice), cmocka_unit_test(test_an_election_loses_no_follower),
-                cmocka_unit_test(test_verdicts), cmocka_unit_test(test_random_faults), cmocka_unit_test(test_lineage),
+                cmocka_unit_test(test_verdicts),
+                cmocka_unit_test(test_damage_and_lost_history_lead_to_each_node_once),
+                cmocka_unit_test(test_random_faults), cmocka_unit_test(test_lineage),
                 cmocka_unit_test(test_the_refusal_of_a_stream_is_never_delivered),
                 cmocka_unit_test(test_a_copy_is_followed_only_when_the_cluster_joins_it),
                 cmocka_unit_test(test_positions_never_fall),
