@@ -2,7 +2,7 @@
 # fewer warnings: it is not ours.
 find_program(PROTOC_C protoc-c REQUIRED)
 set(generated_sources)
-foreach(name value log_entry consensus store backup changes catalog access)
+foreach(name value log_entry consensus store backup changes catalog access repair)
   add_custom_command(
     OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/${name}.pb-c.c ${CMAKE_CURRENT_BINARY_DIR}/${name}.pb-c.h
     COMMAND ${PROTOC_C} --proto_path=${CMAKE_CURRENT_SOURCE_DIR} --c_out=${CMAKE_CURRENT_BINARY_DIR} ${name}.proto

@@ -80,9 +80,7 @@
 #define RQ_MSG_ACCESS_DENIED       "MESSAGE_ID=7be04a5c1d8f4e62a93c05d7f1b2684e"
 #define RQ_MSG_STATEMENT_AUDITED   "MESSAGE_ID=c49d72e6038a4b1f95e8a1b3d60f7c25"
 #define RQ_MSG_PROFILES_DIFFER     "MESSAGE_ID=2c1f6c60a5e94d3e8f0b6f7d9d3e1a2c"
-
-/* In reserve: documented, explained, and to be used by what is being built.
- * tests/lint knows these names. */
-#define RQ_MSG_DATABASE_ROT        "MESSAGE_ID=2c1f6c60a5e94d3e8f0b6f7d9d3e1a20"
+#define RQ_MSG_DATABASE_DAMAGED    "MESSAGE_ID=2c1f6c60a5e94d3e8f0b6f7d9d3e1a20"
+#define RQ_MSG_DATABASE_REPAIRED   "MESSAGE_ID=2c1f6c60a5e94d3e8f0b6f7d9d3e1a36"
 
 #endif

@@ -5,7 +5,6 @@
 #include <sys/resource.h>
 
 #include "change_readers/change_links.h"
-#include "disk/catalog_file.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "replication/outcomes.h"
@@ -26,7 +25,8 @@ static void on_output(void *arg, database *d, apply_output *out) {
                 store_tell_access(s, NULL); /* a switch applies at the gateway before its client gets the result */
         }
         stream_report_soon(s, true);
-        results_deliver(s->results, d != NULL ? d->options.number : DEFAULT_DATABASE, out);
+        if (d == NULL || !registry_refuses(s->registry, d->options.number))
+                results_deliver(s->results, d != NULL ? d->options.number : DEFAULT_DATABASE, out);
         if (out->shortage.group != 0)
                 s->shortage = out->shortage;
 }
@@ -49,28 +49,21 @@ static void on_progress(void *arg) {
         store_stop_if_done(s);
 }
 
-/* The store cannot run without it. At the start, the caller has the error. */
-static void on_default_damaged(const store *s, const char *why) {
-        if (s->listener == NULL)
-                return;
+static void restart_without_default(const store *s, const char *why) {
         rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
                      "Cannot use the database in %s: %s. Restarting. If that doesn't help, move the directory away, "
                      "so that another node fills it", rq_service_folder_path(s->service), why);
         rq_service_fail(s->service, RQ_EXIT_FAILURE);
 }
 
-static void on_damaged(void *arg, uint64_t number, const char *why) {
+/* The store cannot run without the default database's files. At the start, the caller has the error. */
+static void on_damaged(void *arg, uint64_t number, damage_kind kind, const char *why) {
         const store *s = arg;
-        const catalog_entry *entry = catalog_find(router_catalog(s->router), number);
-        if (number == DEFAULT_DATABASE) {
-                on_default_damaged(s, why);
-                return;
-        }
-        rq_log_event(LOG_ERR, RQ_MSG_STORE_MISMATCH,
-                     "Cannot use the database \"%s\" in %s/" DATABASES_DIRECTORY "/%" PRIu64 ": %s. This node refuses "
-                     "its requests until another node has sent a snapshot. The log grows meanwhile. Without "
-                     "another node, restore a backup, or drop and purge the database",
-                     entry != NULL ? entry->name : "", rq_service_folder_path(s->service), number, why);
+        if (number != DEFAULT_DATABASE || kind < DAMAGE_FILES ||
+            (s->db->writer != NULL && router_is_active(s->router)))
+                repairs_note_damage(s->repairs, number, kind, why);
+        else if (s->listener != NULL)
+                restart_without_default(s, why);
 }
 
 static void on_broken(void *arg) {

@@ -10,6 +10,7 @@
 #include "disk/state_file.h"
 #include "log/log.h"
 #include "replication/horizon.h"
+#include "replication/relay.h"
 #include "replication/repair.h"
 #include "replication/stream.h"
 #include "snapshots/snapshots.h"
@@ -213,6 +214,7 @@ static void consensus_down(store *s, ipc_link *link) {
         if (s->consensus != link)
                 return;
         s->consensus = NULL;
+        repairs_set_peers(s->repairs, NULL);
         commit_stream_reset(&s->stream);
         snapshots_link_down(s->snapshots, link);
         rq_timer_cancel(&s->refetch);
@@ -295,17 +297,15 @@ static rq_err on_snapshot(void *arg, ipc_link *link, const ipc_frame *frame) {
         return heard ? handlers[frame->type - IPC_SNAPSHOT_OPEN](s->snapshots, link, frame) : RQ_OK;
 }
 
-static rq_err on_ignored(void *arg, ipc_link *link, const ipc_frame *frame) {
-        (void) arg;
-        (void) link;
-        (void) frame;
-        return RQ_OK;
+static rq_err on_relay(void *arg, ipc_link *link, const ipc_frame *frame) {
+        store *s = arg;
+        return link == s->consensus ? relay_on_frame(s, frame) : RQ_OK;
 }
 
 static const ipc_rule rules[] = {
-        { IPC_RELAY,          IPC_CONSENSUS, SMALL_BODY_BYTES,   IPC_PAYLOAD_BYTES_MAX, on_ignored },
-        { IPC_RELAY_PEERS,    IPC_CONSENSUS, IPC_BODY_BYTES_MAX, 0,                     on_ignored },
-        { IPC_COPY_CONFIRMED, IPC_CONSENSUS, SMALL_BODY_BYTES,   0,                     on_ignored },
+        { IPC_RELAY,          IPC_CONSENSUS, SMALL_BODY_BYTES,   IPC_PAYLOAD_BYTES_MAX, on_relay },
+        { IPC_RELAY_PEERS,    IPC_CONSENSUS, IPC_BODY_BYTES_MAX, 0,                     on_relay },
+        { IPC_COPY_CONFIRMED, IPC_CONSENSUS, SMALL_BODY_BYTES,   0,                     on_relay },
         { IPC_COMMITTED,  IPC_CONSENSUS,               SMALL_BODY_BYTES, IPC_PAYLOAD_BYTES_MAX, on_committed },
         { IPC_READ_AT,    IPC_CONSENSUS,               SMALL_BODY_BYTES, IPC_PAYLOAD_BYTES_MAX, on_read_at },
         { IPC_SET_ASIDE,  IPC_CONSENSUS,               SMALL_BODY_BYTES, 0,                     on_set_aside },

@@ -19,6 +19,7 @@
 #include "log/log.h"
 #include "replication/horizon.h"
 #include "replication/outcomes.h"
+#include "replication/relay.h"
 #include "replication/repair.h"
 #include "replication/stream.h"
 #include "scrub/scrub.h"
@@ -51,6 +52,7 @@ static void on_tick(void *arg) {
         if (s->db->writer == NULL) /* it couldn't be reopened, and the service ends */
                 return;
         watchdog_tick(s);
+        store_tend_repairs(s);
         router_tick(s->router);
         temporaries_tend(s->temporaries, router_catalog(s->router), cautious_date_us(s));
         statement_figures_forget_purged(s->figures, router_catalog(s->router));
@@ -68,7 +70,6 @@ static void on_tick(void *arg) {
         store_tell_access(s, NULL);
         results_tick(s->results);
         reads_tick(s->reads);
-        store_forget_aside(s);
         store_tell_condition(s);
         if (s->stopping && rq_clock_mono_us() >= s->stop_by_us)
                 reads_interrupt(s->reads);
@@ -136,6 +137,7 @@ static void store_free(void *state) {
                 return;
         /* The links go first: their end takes the requests out of everything else. */
         s->listener = ipc_listener_free(s->listener);
+        s->repairs = repairs_free(s->repairs);
         s->snapshots = snapshots_free(s->snapshots);
         s->scrub = scrub_free(s->scrub);
         s->horizon = horizon_free(s->horizon);
@@ -186,6 +188,8 @@ static rq_err store_start(rq_service *service, void **ret_state) {
         if (r >= 0)
                 r = store_databases_new(s);
         if (r >= 0)
+                r = relay_init(s);
+        if (r >= 0)
                 r = store_open_databases(s);
         if (r >= 0)
                 r = execution_profile_of(RQ_SQLITE_PATCH_SET, s->extensions, files_foreign_keys(s->db->files),
@@ -222,6 +226,7 @@ static void store_shutdown(void *state) {
         rq_service_extend(s->service, STOP_EXTEND_US);
         reads_stop(s->reads);
         scrub_stop(s->scrub);
+        repairs_cancel(s->repairs);
         registry_finish(s->registry, STOP_APPLY_US);
         rq_timer_set(&s->tick, TICK_US / 20);
         store_tell_condition(s);

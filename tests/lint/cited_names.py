@@ -16,7 +16,7 @@ ELSEWHERE = {
     # placeholders and examples
     "*NAME*", "*NUMBER*", "*DIRECTORY*", "shop/leader", "shop/cluster", "0003_fill.go",
     # in a data directory
-    "aside/*", "incoming/", "installing/", "store/catalog", "consensus/identity", "gateway/allowance",
+    "aside/*", "incoming/", "repaired/", "repair/incoming/", "installing/", "store/catalog", "consensus/identity", "gateway/allowance",
     # written by rqctl init, and by a release
     "install.sh", "cluster/*/data", "cluster/*.pem", "cluster/*.password", "cluster/*.profile", "cluster/*.json", "third_party/", "apt/", "dnf/", "build-release/",
     # of other projects

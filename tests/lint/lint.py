@@ -147,7 +147,7 @@ def comments_say_who_acts():
 ROOMS = {
     "consensus": ["commands", "node", "status", "leadership", "startup", "requests", "replication", "admission", "storage", "membership",
                   "compare", "snapshot", "witness", "cluster", "context", "peer", "io", "core", "raft"],
-    "store": ["commands", "status", "snapshots", "change_readers", "replication", "state", "retention", "scrub", "requests",
+    "store": ["commands", "status", "snapshots", "change_readers", "replication", "state", "repair", "retention", "scrub", "requests",
               "registry", "read", "database", "branches", "transactions", "apply", "load", "undo_released", "undo", "execute", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
     "backup": ["push", "continuous", "upload", "restore", "location", "point_in_time", "chain", "full", "node", "time", "config", "objects"],
@@ -308,10 +308,6 @@ def flags_have_an_effect():
             check(f'"{name}"' in text, f"common/config/catalog.c: -{name} is available, but nothing reads it")
 
 
-# Named for what is being built; one that is used may be struck off here.
-LOG_RESERVED = set()
-
-
 def log_fields_are_documented():
     """Every field and MESSAGE_ID is in docs/reference/log-events.md, every MESSAGE_ID in the
     catalog of journalctl -x, and the other way round; all are used by somebody."""
@@ -319,14 +315,11 @@ def log_fields_are_documented():
     doc = (ROOT / "docs/reference/log-events.md").read_text()
     catalog = (ROOT / "systemd/rq.catalog").read_text()
     used = {name for path in SOURCES if path != header for name in re.findall(r"\bRQ_(?:FIELD|MSG)_\w+", path.read_text())}
-    names, reserved = header.read_text().split("/* In reserve")
-    defined = re.findall(r'^#define (RQ_(?:FIELD|MSG)_\w+)\s+"([^"]+)"', names, re.M)
-    kept = re.findall(r'^#define (RQ_(?:FIELD|MSG)_\w+)\s+"([^"]+)"', reserved, re.M)
-    for name, value in defined + kept:
+    defined = re.findall(r'^#define (RQ_(?:FIELD|MSG)_\w+)\s+"([^"]+)"', header.read_text(), re.M)
+    for name, value in defined:
         check(value in doc, f"docs/reference/log-events.md: lacks {value}")
-        if (name, value) in defined and name not in LOG_RESERVED:
-            check(name in used, f"common/log/log_fields.h: {name} is used by nobody")
-    values = [value for _, value in defined + kept]
+        check(name in used, f"common/log/log_fields.h: {name} is used by nobody")
+    values = [value for _, value in defined]
     check(len(set(values)) == len(values), "common/log/log_fields.h: a name or id is there twice")
     ids = {value.removeprefix("MESSAGE_ID=") for value in values if value.startswith("MESSAGE_ID=")}
     explained = re.findall(r"^-- ([0-9a-f]{32})$", catalog, re.M)

@@ -11,9 +11,10 @@ typedef enum slot_phase {
         SLOT_DRAINING, /* it gets no records and no uses, and makes its last checkpoint */
         SLOT_LEAVING,  /* a load has replaced its file, and uses are still entered */
         SLOT_RETIRING, /* likewise for a snapshot. It stays so until the registry is closed */
+        SLOT_HALTING,  /* it is damaged: its writer has stopped, and uses are still entered */
         SLOT_CLOSING,  /* the task has the database */
-        SLOT_PURGING,  /* likewise, but its files may lack entries, so it is never opened again */
-        SLOT_FAILED,   /* its records are dropped, and the log keeps them */
+        SLOT_FAILING,  /* likewise, but it is purged or halted, and its files may lack entries */
+        SLOT_FAILED,   /* its records are dropped, or spooled for a repair. The log keeps them */
         SLOT_PHASES,
 } slot_phase;
 
@@ -28,7 +29,9 @@ typedef enum slot_event {
         SLOT_ON_VACATED,  /* no use is entered any more */
         SLOT_ON_SNAPSHOT, /* a snapshot replaces all databases */
         SLOT_ON_PURGED,   /* it is purged, and gives up its remaining work */
+        SLOT_ON_HALTED,   /* it is to be repaired */
         SLOT_ON_DAMAGED,
+        SLOT_ON_REPAIRED,
         SLOT_EVENTS,
 } slot_event;
 

@@ -8,9 +8,12 @@
 #include "core/marker.h"
 #include "database/totals.h"
 #include "disk/aside.h"
+#include "disk/catalog_file.h"
+#include "disk/repaired_files.h"
 #include "disk/restored_needs.h"
 #include "disk/vfs.h"
 #include "disk/wanted.h"
+#include "feature_levels.h"
 #include "log/log.h"
 #include "sqlite/declared_keys.h"
 #include "log/log_fields.h"
@@ -32,6 +35,23 @@ static bool quarantine(const char *path, int folder_fd, const rq_buf *problem) {
                              "Cannot use the database in %s, and moved it to %s/%s: beginning with an "
                              "empty one, which the log or another node's snapshot fills. The reason: %.*s",
                              path, path, place, (int) problem->size, (const char *) problem->data);
+        return true;
+}
+
+/* Keeps the named databases in service when only the default one is damaged. False: all must go. */
+static bool quarantine_own(const char *path, int folder_fd, const rq_buf *problem) {
+        RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf unused = {0};
+        const files_io *io = &files_io_kernel;
+        state_file state;
+        if (state_file_read(io, folder_fd, &state, &unused) < 0 || state.position.feature_level < REPAIR_LEVEL ||
+            catalog_file_read(io, folder_fd, &catalog) < 0 || state.position.index < catalog.index)
+                return false;
+        const rq_err r = repaired_files_make_placeholder(io, folder_fd, &state);
+        (void) rq_log_error_event(r < 0 ? r : RQ_EDIVERGED, RQ_MSG_STORE_MISMATCH,
+                                  "Cannot open the default database in %s: %.*s. %s " RQ_ASIDE_NAME "/", path,
+                                  (int) problem->size, (const char *) problem->data,
+                                  r < 0 ? "Cannot move its files to" : "Its files were moved to");
         return true;
 }
 
@@ -68,10 +88,9 @@ static rq_err open_files(database *d, rq_buf *problem) {
 rq_err database_open(database *d) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         const char *path = d->options.folder_path;
-        d->digests.count = 0;
         rq_err r = open_files(d, &problem);
         if ((r == RQ_EDIVERGED || r == RQ_ECORRUPT) && !d->options.applier.named &&
-            quarantine(path, d->options.folder_fd, &problem))
+            (quarantine_own(path, d->options.folder_fd, &problem) || quarantine(path, d->options.folder_fd, &problem)))
                 r = open_files(d, &problem);
         if (r >= 0) {
                 d->opened_index = d->state.index;

@@ -13,7 +13,6 @@
 #include <stdatomic.h>
 
 #include "apply/apply_thread.h"
-#include "outcome_marks.h"
 #include "sqlite/pulse.h"
 #include "storage/files.h"
 #include "transactions/transactions.h"
@@ -43,7 +42,6 @@ typedef struct database {
         store_state state;      /* as of the last output that the loop has taken from the writer */
         uint64_t opened_index;  /* state.index when it was opened */
         uint64_t forgotten_us;  /* applier_forgotten_us(), as of the last output */
-        outcome_marks digests;  /* of content, since it was opened */
 
         /* While it is running. */
         apply_thread *writer;
@@ -70,7 +68,8 @@ typedef struct database {
 rq_err database_quarantine_if_marked(const database *d);
 
 /* Recovers and opens the files. Damaged ones of the default database are moved to aside/, and an empty database takes
- * their place. Errors, which are logged: those of files_open(). */
+ * their place: a placeholder (disk/repaired_files.h) if it can be repaired by itself.
+ * Errors, which are logged: those of files_open(). */
 rq_err database_open(database *d);
 
 /* Logs a warning if the schema needs an extension that this node lacks. To be called before database_start().

@@ -11,18 +11,19 @@
 #include "disk/catalog_file.h"
 #include "disk/database_file.h"
 #include "disk/intent.h"
+#include "disk/repaired_files.h"
 #include "disk/state_file.h"
 #include "log/log.h"
 
-/* *state* goes last. As long as it is there, a start finds that the rest is missing, and comes here
- * again. Without it, what is left is no database of ours. Only the mark goes after it, so that the
- * files that it is about are never opened again. */
-static const char *const names[] = {
-        DATABASE_WAL_NAME,  DATABASE_FILE_NAME "-wal", DATABASE_FILE_NAME "-journal",
-        DATABASE_FILE_NAME, DATABASES_DIRECTORY,       CATALOG_FILE_NAME,
-        SUMS_FILE_NAME,     INTENT_FILE_NAME,          STATE_FILE_NAME,
-        ASIDE_MARK_NAME,
+/* *state* goes last. As long as it is there, a start finds that the rest is missing, and comes here again. */
+const char *const aside_own_names[] = {
+        DATABASE_WAL_NAME, DATABASE_FILE_NAME "-wal", DATABASE_FILE_NAME "-journal", DATABASE_FILE_NAME,
+        SUMS_FILE_NAME,    INTENT_FILE_NAME,          PLACEHOLDER_MARK_NAME,         STATE_FILE_NAME,
+        NULL,
 };
+static const char *const other_databases[] = { DATABASES_DIRECTORY, CATALOG_FILE_NAME, NULL };
+/* It goes after all other files, so that those are never opened again. */
+static const char *const mark[] = { ASIDE_MARK_NAME, NULL };
 
 rq_err aside_mark(int folder_fd, rq_bytes reason) {
         RQ_CLEANUP(rq_closep)
@@ -77,20 +78,37 @@ void aside_forget(int folder_fd, const char *path, uint64_t forgotten_us, uint64
                 rq_log_notice("Deleted files in %s/" RQ_ASIDE_NAME ", since their past is to be forgotten", path);
 }
 
-rq_err aside_move(int folder_fd, char ret_place[static RQ_ASIDE_PLACE_BYTES]) {
-        enum { COUNT = sizeof names / sizeof names[0] };
+/* lists: ends with NULL, as each of them does. */
+static rq_err move_lists(int folder_fd, const char *const *const *lists) {
         char to[64];
         bool another = false;
-        for (size_t i = 0; i < COUNT; i++)
-                another = another ||
-                          (faccessat(folder_fd, names[i], F_OK, 0) == 0 && rq_aside_holds(folder_fd, names[i]));
-        rq_err r = rq_aside_begin(folder_fd, another);
-        if (r < 0)
-                return r;
-        for (size_t i = 0; i < COUNT; i++) {
-                (void) snprintf(to, sizeof to, RQ_ASIDE_MOVING "/%s", names[i]);
-                if (renameat(folder_fd, names[i], folder_fd, to) < 0 && errno != ENOENT)
-                        return rq_err_from_errno(errno);
+        for (size_t i = 0; lists[i] != NULL; i++)
+                for (const char *const *name = lists[i]; *name != NULL; name++)
+                        another |= faccessat(folder_fd, *name, F_OK, 0) == 0 && rq_aside_holds(folder_fd, *name);
+        const rq_err r = rq_aside_begin(folder_fd, another);
+        for (size_t i = 0; r >= 0 && lists[i] != NULL; i++) {
+                for (const char *const *name = lists[i]; *name != NULL; name++) {
+                        (void) snprintf(to, sizeof to, RQ_ASIDE_MOVING "/%s", *name);
+                        if (renameat(folder_fd, *name, folder_fd, to) < 0 && errno != ENOENT)
+                                return rq_err_from_errno(errno);
+                }
         }
-        return rq_aside_end(folder_fd, ret_place);
+        return r;
+}
+
+rq_err aside_move(int folder_fd, char ret_place[static RQ_ASIDE_PLACE_BYTES]) {
+        const char *const *const lists[] = { other_databases, aside_own_names, mark, NULL };
+        const rq_err r = move_lists(folder_fd, lists);
+        return r < 0 ? r : rq_aside_end(folder_fd, ret_place);
+}
+
+rq_err aside_move_own(int folder_fd, rq_bytes divergence) {
+        const char *const *const lists[] = { aside_own_names, NULL };
+        char place[RQ_ASIDE_PLACE_BYTES];
+        rq_err r = move_lists(folder_fd, lists);
+        if (r >= 0 && divergence.size > 0) {
+                RQ_CLEANUP(rq_closep) int fd = openat(folder_fd, RQ_ASIDE_MOVING, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+                r = fd < 0 ? rq_err_from_errno(errno) : aside_mark(fd, divergence);
+        }
+        return r < 0 ? r : rq_aside_end(folder_fd, place);
 }

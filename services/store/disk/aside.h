@@ -29,9 +29,14 @@ bool aside_is_there(int folder_fd);
  * The mark stays. */
 void aside_forget(int folder_fd, const char *path, uint64_t forgotten_us, uint64_t cutoff_us);
 
-/* Moves whatever there is of the database's files. None of them may be open. It may be repeated
+/* The files of one database, followed by NULL. */
+extern const char *const aside_own_names[];
+
+/* Moves whatever there is of the files of all databases. None of them may be open. It may be repeated
  * after a crash that cut it short. ret_place: where the files are, "aside/2". Errors: RQ_EIO and
  * the like. */
 rq_err aside_move(int folder_fd, char ret_place[static RQ_ASIDE_PLACE_BYTES]);
+/* The same for one database's own files. divergence: the reason for a mark next to them; empty: they get none. */
+rq_err aside_move_own(int folder_fd, rq_bytes divergence);
 
 #endif

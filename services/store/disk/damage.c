@@ -26,6 +26,8 @@ void damage_dismiss(damage_record *d) {
         (void) pthread_mutex_unlock(&d->mutex);
 }
 
+void damage_clear(damage_record *d) { atomic_store(&d->kind, DAMAGE_NONE); }
+
 damage_kind damage_get(damage_record *d, char ret_text[DAMAGE_TEXT_BYTES]) {
         if (ret_text == NULL || atomic_load(&d->kind) == DAMAGE_NONE)
                 return atomic_load(&d->kind);

@@ -33,6 +33,8 @@ typedef struct damage_record {
 __attribute__((format(printf, 3, 4))) void damage_report(damage_record *d, damage_kind kind, const char *format, ...);
 /* Withdraws DAMAGE_SUSPECTED or DAMAGE_STRUCTURE, after a check has passed. */
 void damage_dismiss(damage_record *d);
+/* Withdraws any report, after all pages have passed too. */
+void damage_clear(damage_record *d);
 
 /* ret_text may be NULL, and is untouched for DAMAGE_NONE. */
 damage_kind damage_get(damage_record *d, char ret_text[DAMAGE_TEXT_BYTES]);

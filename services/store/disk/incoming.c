@@ -8,13 +8,14 @@
 #include "base/cleanup.h"
 #include "disk/catalog_file.h"
 #include "disk/intent.h"
+#include "disk/repaired_files.h"
 #include "disk/state_file.h"
 #include "log/log.h"
 
 /* What would be taken for a part of the new databases. */
 static const char *const obsolete[] = {
         CATALOG_FILE_NAME, DATABASE_WAL_NAME, DATABASE_FILE_NAME "-wal", DATABASE_FILE_NAME "-journal",
-        "history",         "changes",         DATABASES_DIRECTORY,
+        "history",         "changes",         DATABASES_DIRECTORY, PLACEHOLDER_MARK_NAME,
 };
 static const char *const moved[] = {
         CATALOG_FILE_NAME, DATABASE_FILE_NAME, SUMS_FILE_NAME, INTENT_FILE_NAME, STATE_FILE_NAME,

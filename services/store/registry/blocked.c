@@ -50,10 +50,8 @@ static void fail_if_source_has_failed(slot *s) {
         const slot *source = slot_awaits_source(s) ? slot_find(s->registry, s->entry.source) : NULL;
         if (source == NULL || source->phase != SLOT_FAILED)
                 return;
-        if (!slot_is_needed(s) && !s->is_shed) {
+        if (!slot_is_needed(s) && !s->is_shed)
                 slot_refuse_pending(s);
-                atomic_store(&s->stop, true);
-        }
         slot_fail(s, "it is a fork of a database that is damaged");
 }
 
@@ -95,8 +93,7 @@ static void release_purged(registry *r) {
                 if (slot_is_busy(s) && r->skipped_index < s->last_index) /* these entries get no results */
                         r->skipped_index = s->last_index;
                 s->last_index = 0;
-                if (s->db.files == NULL) /* else a read may still run on them */
-                        slot_free(s);
+                slot_free(s);
         }
         r->options.events.on_progress(r->options.events.arg);
 }

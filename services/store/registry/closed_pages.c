@@ -23,7 +23,7 @@ static void forget(registry *r, kept_pages *k) {
 const closed_pages *registry_closed_pages(const registry *r, uint64_t number) {
         kept_pages *k = rq_table_get(&r->closed_by_number, number);
         const slot *s = slot_find(r, number);
-        if (k == NULL || (s != NULL && (slot_is_busy(s) || s->phase == SLOT_FAILED)))
+        if (k == NULL || registry_refuses(r, number) || (s != NULL && (slot_is_busy(s) || s->phase == SLOT_FAILED)))
                 return NULL;
         k->wanted_until_us = rq_clock_mono_us() + PAGE_NOTES_WANTED_US;
         return &k->pages;
@@ -58,6 +58,12 @@ void closed_pages_resume(slot *s) {
         if (last->index == s->db.state.index)
                 page_notes_resume(files_page_notes(s->db.files), &last->notes, last->index, k->wanted_until_us);
         forget(s->registry, k);
+}
+
+void closed_pages_forget(registry *r, uint64_t number) {
+        kept_pages *k = rq_table_get(&r->closed_by_number, number);
+        if (k != NULL)
+                forget(r, k);
 }
 
 void closed_pages_expire(registry *r, uint64_t now_us) {

@@ -15,7 +15,7 @@ uint64_t registry_visible_index(const registry *r, uint64_t number) {
         const slot *s = slot_find(r, number);
         if (s == NULL)
                 return r->catalog->index;
-        const bool task_has_it = s->phase == SLOT_OPENING || s->phase == SLOT_CLOSING || s->phase == SLOT_PURGING;
+        const bool task_has_it = s->phase == SLOT_OPENING || s->phase == SLOT_CLOSING || s->phase == SLOT_FAILING;
         const uint64_t hi = task_has_it || s->db.applier == NULL ? 0 : applier_hi(s->db.applier);
         return higher(higher(hi, s->applied_index), s->forked_index);
 }
@@ -33,7 +33,7 @@ static bool cannot_continue(const slot *s) {
         apply_status status = {0};
         if (slot_has_writer(s))
                 apply_thread_status(s->db.writer, &status);
-        return s->phase == SLOT_FAILED || s->blocked_by != RQ_OK || status.condition != APPLY_WORKING;
+        return slot_is_halted(s) || s->blocked_by != RQ_OK || status.condition != APPLY_WORKING;
 }
 
 registry_progress registry_progress_of(const registry *r, const catalog_entry *entry) {
@@ -90,8 +90,6 @@ static bool add_writer(const slot *s, registry_summary *sum) {
 
 static void add_slot(const slot *s, registry_summary *sum) {
         const uint64_t reached = slot_reached(s), durable = slot_floor(s);
-        sum->damaged_count += s->phase == SLOT_FAILED && !slot_is_gone(s) &&
-                              s->registry->catalog->index >= s->purged_index;
         sum->forking_count += s->phase == SLOT_FORKING;
         sum->fork_lacks_space |= s->phase == SLOT_FORKING && atomic_load(&s->retried) == RQ_ENOSPC;
         sum->blocked_count += s->blocked_by != RQ_OK;
@@ -130,9 +128,9 @@ void registry_summarize(const registry *r, registry_summary *ret_summary) {
 static void report_faults(const slot *s, registry_fault_fn *on_faults, void *arg) {
         registry_summary own = {0};
         add_slot(s, &own);
-        const registry_faults faults = { .damaged = own.damaged_count > 0, .fork_lacks_space = own.fork_lacks_space,
-                                         .blocked = own.blocked_count > 0, .stopped = own.stopped };
-        if (faults.damaged || faults.fork_lacks_space || faults.blocked || faults.stopped)
+        const registry_faults faults = { .fork_lacks_space = own.fork_lacks_space, .blocked = own.blocked_count > 0,
+                                         .stopped = own.stopped };
+        if (faults.fork_lacks_space || faults.blocked || faults.stopped)
                 on_faults(arg, s->entry.number, faults);
 }
 

@@ -38,6 +38,9 @@ void slot_refuse_pending(slot *s) {
                 if (index < s->copied_index || router_result_purged(&out, &r->disk_uuid, index, &inner) < 0)
                         r->skipped_index = index > r->skipped_index ? index : r->skipped_index; /* it has no result */
         }
+        if (s->spool != NULL && r->skipped_index < s->last_index)
+                r->skipped_index = s->last_index;
+        s->spool = spool_free(s->spool);
         rq_buf_done(&s->pending);
         s->applied_index = s->last_index;
         r->options.events.on_output(r->options.events.arg, NULL, &out);
@@ -84,7 +87,7 @@ rq_err registry_discard_purged(registry *r, rq_table *kept) {
                 e = rq_table_put(kept, r->catalog->entries[i].number, r);
         for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
                 EACH_SLOT(lists[i], s)
-                        if (e >= 0 && slot_is_gone(s) && (s->phase != SLOT_FAILED || s->db.files != NULL))
+                        if (e >= 0 && slot_is_gone(s) && s->phase != SLOT_FAILED)
                                 e = rq_table_put(kept, s->entry.number, r);
         return e;
 }

@@ -10,6 +10,8 @@
 
 /* --- records ---------------------------------------------------------------------------------- */
 
+static rq_buf *queue_of(slot *s) { return s->spool != NULL ? spool_tail(s->spool) : &s->pending; }
+
 /* Notes a record for the database. False: it needs none. */
 static bool expects(slot *s, uint64_t index) {
         if (s->last_index <= s->applied_index)
@@ -17,7 +19,7 @@ static bool expects(slot *s, uint64_t index) {
         if (s->last_index <= s->durable_index)
                 s->dirty_index = index;
         s->last_index = index;
-        if (s->phase == SLOT_FAILED || s->is_shed)
+        if (s->spool == NULL && (slot_is_halted(s) || s->is_shed))
                 return false;
         rq_list_remove(&s->touched);
         rq_list_append(&s->registry->touched, &s->touched);
@@ -25,7 +27,7 @@ static bool expects(slot *s, uint64_t index) {
 }
 
 static rq_err queue_marker(slot *s, const record_header *header, uint64_t outcome, bool forks) {
-        return expects(s, header->index) ? marker_append(&s->pending, header, outcome, forks) : RQ_OK;
+        return expects(s, header->index) ? marker_append(queue_of(s), header, outcome, forks) : RQ_OK;
 }
 
 rq_err registry_queue_marker(registry *r, const record_header *header, uint64_t outcome, bool forks) {
@@ -46,7 +48,7 @@ rq_err registry_submit_default(registry *r, rq_bytes records, uint64_t last_inde
 
 rq_err registry_queue_default(registry *r, rq_bytes record) {
         slot *s = r->main;
-        return expects(s, record_peek_index(record.data)) ? rq_buf_append_bytes(&s->pending, record) : RQ_OK;
+        return expects(s, record_peek_index(record.data)) ? rq_buf_append_bytes(queue_of(s), record) : RQ_OK;
 }
 
 rq_err registry_queue(registry *r, const catalog_entry *entry, record_header *header, rq_bytes body) {
@@ -60,10 +62,11 @@ rq_err registry_queue(registry *r, const catalog_entry *entry, record_header *he
         if (e < 0 || !expects(s, header->index))
                 return e;
         record_header_encode(head, header, body);
-        e = rq_buf_reserve(&s->pending, sizeof head + body.size);
+        rq_buf *queue = queue_of(s);
+        e = rq_buf_reserve(queue, sizeof head + body.size);
         if (e >= 0)
-                e = rq_buf_append(&s->pending, head, sizeof head);
-        return e < 0 ? e : rq_buf_append_bytes(&s->pending, body);
+                e = rq_buf_append(queue, head, sizeof head);
+        return e < 0 ? e : rq_buf_append_bytes(queue, body);
 }
 
 rq_err registry_queue_deferred(registry *r, const catalog_entry *entry, record_header *header, rq_bytes body) {
@@ -138,14 +141,27 @@ rq_err registry_end_load(registry *r, uint64_t number, const record_header *head
         return may_be_loading ? queue_end_of_load(s, *header) : RQ_OK;
 }
 
-/* Nodes may do this at different points: the database's own next entry would end the load too, or it has none. */
-void slot_end_abandoned_load(slot *s, const record_header *last) {
-        if (slot_is_busy(s) || !applier_is_loading(s->db.applier) || last->index <= s->applied_index ||
-            (last->clock_us <= s->db.state.clock_us + LOAD_IDLE_US && !slot_is_gone(s)) ||
-            rq_buf_reserve(&s->pending, RECORD_HEADER_BYTES) < 0)
+/* Gives an idle database a marker of the last routed record. */
+static void move_to_last(slot *s, const record_header *last) {
+        if (slot_is_busy(s) || last->index <= s->applied_index || rq_buf_reserve(queue_of(s), RECORD_HEADER_BYTES) < 0)
                 return;
         (void) queue_end_of_load(s, *last);
         s->busy_index = last->index + 1; /* that entry may have been reported as applied, and positions never fall */
         if (s->dirty_index == last->index)
                 s->dirty_index++;
+}
+
+/* Nodes may do this at different points: the database's own next entry would end the load too, or it has none. */
+void slot_end_abandoned_load(slot *s, const record_header *last) {
+        if (applier_is_loading(s->db.applier) &&
+            (last->clock_us > s->db.state.clock_us + LOAD_IDLE_US || slot_is_gone(s)))
+                move_to_last(s, last);
+}
+
+void registry_move_to_last(database_use *use, const record_header *last) {
+        slot *s = use->slot;
+        if (applier_is_loading(s->db.applier))
+                return;
+        move_to_last(s, last);
+        registry_flush(s->registry, &s->registry->disk_uuid);
 }

@@ -81,13 +81,13 @@ bool registry_has_deferred(const registry *r) { return r->deferred_count > 0; }
 
 static void on_settle(void *arg) {
         registry *r = arg;
-        if (r->phase_counts[SLOT_LEAVING] + r->phase_counts[SLOT_RETIRING] > 0) {
+        if (r->phase_counts[SLOT_LEAVING] + r->phase_counts[SLOT_RETIRING] + r->phase_counts[SLOT_HALTING] > 0) {
                 rq_timer_set(&r->evict, EVICT_POLL_US);
                 EACH_SLOT(&r->open, s)
                         slot_advance(s);
         }
         EACH_SLOT(&r->waiting, s) {
-                if (s->pending.size == 0 && s->use_count == 0)
+                if (!slot_has_records(s) && s->fault == NULL && s->use_count == 0)
                         slot_free(s);
                 else if (r->open_count < r->options.open_max && !r->finishing)
                         slot_open(s);
@@ -99,7 +99,7 @@ static void on_settle(void *arg) {
         /* The log waits for no client, and a read only for other reads. Databases take turns in the extra place. */
         const bool admits_uses = are_all_held(r);
         EACH_SLOT(&r->waiting, s) {
-                if (s->pending.size > 0 || admits_uses) {
+                if (slot_has_records(s) || s->fault != NULL || admits_uses) {
                         slot_open(s);
                         return;
                 }
@@ -119,7 +119,7 @@ database *registry_default(const registry *r) { return &r->main->db; }
 
 database *registry_running(const registry *r, uint64_t number) {
         slot *s = slot_find(r, number);
-        return s != NULL && s->phase == SLOT_RUNNING ? &s->db : NULL;
+        return s != NULL && slot_serves(s) ? &s->db : NULL;
 }
 
 const catalog_entry *registry_entry(const registry *r, uint64_t number) {
@@ -143,7 +143,7 @@ rq_err registry_use_entry(registry *r, const catalog_entry *entry, database_use 
         const rq_err e = slot_for(r, registry_entry(r, entry->number) ?: entry, &s);
         if (e < 0)
                 return e;
-        if (s->phase == SLOT_FAILED)
+        if (slot_is_halted(s) || registry_refuses(r, entry->number))
                 return RQ_EIO;
         use->slot = s;
         use->entered = false;
@@ -154,7 +154,7 @@ rq_err registry_use_entry(registry *r, const catalog_entry *entry, database_use 
 
 database *registry_enter(database_use *use) {
         slot *s = use->slot;
-        if (s->phase != SLOT_RUNNING)
+        if (!slot_serves(s))
                 return NULL;
         s->entered_count += !use->entered;
         use->entered = true;
@@ -164,7 +164,7 @@ database *registry_enter(database_use *use) {
 
 reader_cache *registry_readers(const database_use *use) { return use->slot->readers; }
 
-bool registry_must_leave(const database_use *use) { return use->entered && use->slot->phase != SLOT_RUNNING; }
+bool registry_must_leave(const database_use *use) { return use->entered && !slot_serves(use->slot); }
 
 void registry_leave(database_use *use) {
         slot *s = use->slot;
@@ -215,12 +215,17 @@ void registry_tick(registry *r, const record_header *last) {
         EACH_SLOT(&r->open, s) {
                 if (s->phase != SLOT_RUNNING)
                         continue;
+                slot_watch_damage(s);
+                if (!slot_serves(s)) {
+                        slot_tell(s, USE_EVICT);
+                        slot_tell(s, USE_FAILED);
+                }
                 database_tend(&s->db, r->catalog);
                 reader_cache_tick(s->readers);
                 if (RQ_TAKE(s->was_used, false))
                         s->used_us = now_us;
                 slot_end_abandoned_load(s, last);
-                if (s->pending.size > 0) {
+                if (slot_has_records(s)) {
                         rq_list_remove(&s->touched);
                         rq_list_append(&r->touched, &s->touched);
                 } else if (!slot_is_busy(s) && (now_us - s->used_us >= r->options.idle_us || slot_is_gone(s)) &&
@@ -281,10 +286,12 @@ int registry_directory_fd(const registry *r) { return r->directory_fd; }
 void registry_close(registry *r) {
         rq_list *const lists[] = { &r->others, &r->waiting, &r->open };
         thread_pool **const pools[] = { &r->openers, &r->copiers, &r->writers, &r->checkpoints, &r->compressor };
+        r->is_closing = true;
         for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
                 EACH_SLOT(lists[i], s)
                         if (!slot_is_default(s))
                                 slot_tell(s, USE_FAILED);
+        r->is_closing = false;
         EACH_SLOT(&r->others, s)
                 if (s->phase == SLOT_FORKING)
                         slot_free(s);
@@ -310,6 +317,10 @@ rq_err registry_open_default(registry *r) {
         if (r->main->result >= 0)
                 r->after_crash |= applier_after_crash(r->main->db.applier);
         return r->main->result;
+}
+
+bool registry_default_is_reopening(const registry *r) {
+        return r->main->phase != SLOT_RUNNING && r->main->phase != SLOT_FAILED;
 }
 
 void registry_retire_default(registry *r) { slot_retire(r->main); }
@@ -349,6 +360,7 @@ registry *registry_free(registry *r) {
         if (r == NULL)
                 return NULL;
         registry_close(r);
+        r->is_closing = true;
         if (r->main != NULL) {
                 slot_tell(r->main, USE_FAILED);
                 slot_free(r->main);
@@ -356,6 +368,7 @@ registry *registry_free(registry *r) {
         rq_timer_done(&r->evict);
         rq_task_done(&r->settle);
         rq_table_done(&r->slots);
+        rq_table_done(&r->refused);
         rq_table_done(&r->closed_by_number);
         rq_buf_done(&r->left_out);
         free(r->directory_path);

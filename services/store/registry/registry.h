@@ -1,8 +1,7 @@
 /* The databases of this store that are open, or have records waiting. It opens and closes them, queues their records,
  * takes their writers' output, and knows how far each has got. The default database is number 0, and is always open.
  * It knows no messages.
- * All calls are the loop's. Only the calls for the router, and registry_close(), may run callbacks: on_damaged and
- * USE_FAILED. */
+ * All calls are the loop's. Only the calls for the router and for a repair, and registry_close(), may run callbacks. */
 #ifndef RQ_STORE_REGISTRY_H
 #define RQ_STORE_REGISTRY_H
 
@@ -10,6 +9,7 @@
 #include "catalog.h"
 #include "core/open_budget.h"
 #include "database/database.h"
+#include "disk/damage.h"
 #include "read/reader_cache.h"
 
 enum {
@@ -26,7 +26,7 @@ typedef struct registry_events {
         void (*on_output)(void *arg, database *d, apply_output *out);
         void (*on_digest)(void *arg, digest_result *take_result);
         void (*on_progress)(void *arg);                  /* positions or conditions may have changed */
-        void (*on_damaged)(void *arg, uint64_t number, const char *why);
+        void (*on_damaged)(void *arg, uint64_t number, damage_kind kind, const char *why);
         void (*on_broken)(void *arg);                    /* only a restart helps; the reason was logged */
         void *arg;
 } registry_events;
@@ -49,7 +49,8 @@ registry *registry_free(registry *r);
 database *registry_default(const registry *r);
 /* Errors, which are logged and reported to on_damaged: those of database_open() and database_start(). */
 rq_err registry_open_default(registry *r);
-/* For a snapshot: no use enters it any more, and those that have entered are evicted soon. It must be running. */
+bool registry_default_is_reopening(const registry *r);
+/* For a snapshot: no use enters it any more, and those that have entered are evicted soon. It must not be reopening. */
 void registry_retire_default(registry *r);
 bool registry_default_is_entered(const registry *r);
 
@@ -64,7 +65,7 @@ int registry_directory_fd(const registry *r); /* while it is open */
 
 typedef enum use_event {
         USE_NEWS,   /* it is running, blocked or replaced now, or has applied more, or has made a checkpoint */
-        USE_EVICT,  /* its file was replaced: leave soon. USE_NEWS follows when it runs again */
+        USE_EVICT,  /* its file was replaced, or is damaged: leave soon. USE_NEWS follows when it runs again */
         USE_FAILED, /* it is damaged, or the registry closes: release the use in the callback */
 } use_event;
 
@@ -128,6 +129,30 @@ bool registry_is_crowded(const registry *r);
 /* Calls visit for each running database. */
 void registry_visit(registry *r, void (*visit)(void *arg, database *d), void *arg);
 
+/* --- for a repair ----------------------------------------------------------------------------- */
+
+/* A refused database applies its entries, but has no uses, and its results count as lost. Errors: RQ_ENOMEM. */
+rq_err registry_refuse(registry *r, uint64_t number, bool refuses);
+bool registry_refuses(const registry *r, uint64_t number);
+
+/* A halted database has no uses, and its records are dropped. True: its files may be replaced. Else call again soon. */
+bool registry_halt(registry *r, uint64_t number);
+bool registry_is_halted(const registry *r, uint64_t number);
+
+/* Once registry_halt() has returned true: keeps the records that are routed from now on. Its new files need all earlier
+ * entries, and a position of at least *ret_needed_index. Errors: RQ_ENOMEM. */
+rq_err registry_keep_records(registry *r, uint64_t number, uint64_t *ret_needed_index);
+bool registry_keeps_records(const registry *r, uint64_t number); /* it stops if the disk is full */
+void registry_drop_records(registry *r, uint64_t number);
+/* Opens the files that were committed (disk/repaired_files.h), and applies the kept records. */
+void registry_resume(registry *r, uint64_t number);
+bool registry_awaits_opening(const registry *r, uint64_t number); /* its directory may still have the old files */
+
+/* For an entered use. The first clears the database's damage record. The second raises the position of an idle named
+ * database to the last routed record, without changing anything else. */
+void registry_dismiss_damage(database_use *use);
+void registry_move_to_last(database_use *use, const record_header *last);
+
 /* --- for the router --------------------------------------------------------------------------- */
 
 bool registry_has_deferred(const registry *r);
@@ -163,13 +188,13 @@ typedef struct registry_summary {
         uint64_t stuck_index, large_index; /* the lowest, as in apply_status; 0: none */
         uint64_t unstuck_index;            /* as applied_index, of the databases that aren't stuck */
         bool held, disk_full, fork_lacks_space, stopped;
-        uint32_t open_count, damaged_count, forking_count, blocked_count;
+        uint32_t open_count, forking_count, blocked_count;
 } registry_summary;
 void registry_summarize(const registry *r, registry_summary *ret_summary);
 
 /* What is wrong with one database, in the terms of registry_summary. */
 typedef struct registry_faults {
-        bool damaged, fork_lacks_space, blocked, stopped;
+        bool fork_lacks_space, blocked, stopped;
 } registry_faults;
 typedef void registry_fault_fn(void *arg, uint64_t number, registry_faults faults);
 /* Calls on_faults for each database that has any. */

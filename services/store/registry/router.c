@@ -53,6 +53,7 @@ static uint64_t lower(uint64_t a, uint64_t b) { return a < b ? a : b; }
 registry *router_registry(const router *r) { return r->registry; }
 bool router_is_active(const router *r) { return r->durable != NULL; }
 const database_catalog *router_catalog(const router *r) { return &r->catalog; }
+const record_header *router_last_record(const router *r) { return &r->last; }
 const database_catalog *router_durable_catalog(const router *r) { return durable_catalog_get(r->durable); }
 
 steady_clock router_clock(const router *r) {
@@ -285,11 +286,13 @@ static rq_err route_change(router *r, const record_header *record, rq_bytes body
         return e < 0 ? e : registry_queue_marker(r->registry, header, outcome.hash, copies);
 }
 
-/* A database that was purged during a comparison is equal on all nodes, and the comparison continues behind it. */
-static void digest_missing(const router *r, uint64_t index, const database_record *inner) {
-        digest_result result = { .index = index, .database = inner->database, .piece = { .hash = 1, .end = true } };
+/* Responds for a database that gets no entries, so that the comparison continues after it. A purged one is equal on all
+ * nodes. A halted one has no hash. */
+static void digest_if_absent(const router *r, uint64_t index, uint64_t number, rq_bytes body) {
+        const bool is_purged = registry_entry(r->registry, number) == NULL;
+        digest_result result = { .index = index, .database = number, .piece = { .hash = is_purged, .end = true } };
         digest_entry asked;
-        if (digest_entry_decode(inner->body, &asked) < 0)
+        if ((!is_purged && !registry_is_halted(r->registry, number)) || digest_entry_decode(body, &asked) < 0)
                 return;
         result.tag = asked.tag;
         r->events.on_digest(r->events.arg, &result);
@@ -312,8 +315,8 @@ static rq_err route_inner(router *r, const record_header *header, const database
         unwrapped.kind = inner->kind;
         if (!record_kind_info_of(inner->kind)->critical) /* only its wrapper is critical */
                 unwrapped.flags &= (uint8_t) ~RECORD_CRITICAL;
-        if (entry == NULL && inner->kind == RECORD_DIGEST)
-                digest_missing(r, header->index, inner);
+        if (inner->kind == RECORD_DIGEST)
+                digest_if_absent(r, header->index, inner->database, inner->body);
         mark_read_only(r, inner->database, &unwrapped);
         rq_bytes body = inner->body;
         rq_err e = mark_stale_rights(r, inner->kind, &body);
@@ -350,6 +353,8 @@ static rq_err route_forgetting(router *r, const record_header *header) {
 /* A record of the default database. Its checksum is verified before a marked or stamped copy gets a new one. */
 static rq_err route_main(router *r, rq_bytes record, record_header *header) {
         rq_bytes body = rq_bytes_of(record.data + RECORD_HEADER_BYTES, header->body_bytes);
+        if (header->kind == RECORD_DIGEST)
+                digest_if_absent(r, header->index, DEFAULT_DATABASE, body);
         mark_read_only(r, DEFAULT_DATABASE, header);
         rq_err e = mark_stale_rights(r, header->kind, &body);
         if (e < 0 || (body.data != r->marked.data && !needs_stamp(r, header) && !marker_is_read_only(header)) ||

@@ -26,6 +26,7 @@ void router_close(router *r, bool saves);
 
 bool router_is_active(const router *r);
 steady_clock router_clock(const router *r); /* as of the last record that it has taken */
+const record_header *router_last_record(const router *r); /* zero until it has routed one, while active */
 const database_catalog *router_catalog(const router *r);         /* its index is that of the last routed record */
 const database_catalog *router_durable_catalog(const router *r); /* its index is the floor. It must be active */
 

@@ -8,14 +8,16 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "disk/repaired_files.h"
 #include "log/log.h"
 #include "log/log_fields.h"
 
 enum {
         EVICT_US           = 2 * 1000 * 1000, /* so long reads of a replaced file may still take */
+        UNSPOOLED_BYTES    = 8 * 1024 * 1024, /* the spool fills the writer's queue up to this */
 };
 
-static bool is_open(slot_phase phase) { return phase >= SLOT_OPENING && phase <= SLOT_PURGING; }
+static bool is_open(slot_phase phase) { return phase >= SLOT_OPENING && phase <= SLOT_FAILING; }
 static bool counts_as_open(const slot *s) { return is_open(s->phase) && !slot_is_default(s); }
 
 static bool counts_as_waiting(const slot *s) {
@@ -119,12 +121,14 @@ void slot_free(slot *s) {
         if (!slot_is_default(s))
                 (void) rq_table_remove(&s->registry->slots, s->entry.number);
         rq_buf_done(&s->pending);
+        (void) spool_free(s->spool);
         free(s->path);
         free(s);
 }
 
 /* A callback may release any use, and begin others. */
 void slot_tell(slot *s, use_event event) {
+        const bool is_closing = s->registry->is_closing;
         rq_list untold;
         if (s->use_count == 0)
                 return;
@@ -134,7 +138,8 @@ void slot_tell(slot *s, use_event event) {
                 database_use *use = RQ_LIST_ENTRY(untold.next, database_use, node);
                 rq_list_remove(&use->node);
                 rq_list_append(&s->uses, &use->node);
-                if (event != USE_EVICT || use->entered)
+                /* Only the closing registry fails a use that has entered. */
+                if (event == USE_EVICT ? use->entered : event != USE_FAILED || !use->entered || is_closing)
                         use->on_event(use, event);
         }
 }
@@ -145,15 +150,39 @@ static void give_up(const slot *s, rq_err r) {
         events->on_broken(events->arg);
 }
 
-/* Its files stay as they are, and open if they are: a read may still run on them. */
+static void drop_records(slot *s) {
+        rq_buf_done(&s->pending);
+        s->spool = spool_free(s->spool);
+}
+
+/* Its files stay as they are. Only those of the default database are still open. */
 void slot_fail(slot *s, const char *why) {
         const registry_events *events = &s->registry->options.events;
         transition(s, SLOT_ON_DAMAGED);
         s->blocked_by = RQ_OK;
-        rq_buf_done(&s->pending);
+        s->fault = NULL;
+        s->evict_us = 0;
+        drop_records(s);
         slot_tell(s, USE_FAILED);
-        if (!atomic_load(&s->stop)) /* else it was purged, and its task was cancelled */
-                events->on_damaged(events->arg, s->entry.number, why);
+        if (why != NULL && !slot_is_gone(s))
+                events->on_damaged(events->arg, s->entry.number, DAMAGE_FILES, why);
+}
+
+void slot_watch_damage(slot *s) {
+        const registry_events *events = &s->registry->options.events;
+        damage_record *record = files_damage(s->db.files);
+        char text[DAMAGE_TEXT_BYTES];
+        const damage_kind kind = damage_get(record, text);
+        if (RQ_TAKE(s->told_damage, kind) < kind && kind >= DAMAGE_STRUCTURE && !slot_is_gone(s))
+                events->on_damaged(events->arg, s->entry.number, kind, text);
+}
+
+/* Its caller may be the router, so it halts in a later turn. */
+static void halt_soon(slot *s, const char *why) {
+        s->fault = why;
+        s->spool = spool_free(s->spool);
+        if (s->wake.fd >= 0)
+                rq_wake_signal(&s->wake);
 }
 
 /* --- tasks ------------------------------------------------------------------------------------ */
@@ -191,6 +220,7 @@ void slot_open(slot *s) {
 }
 
 void slot_drain(slot *s) {
+        slot_watch_damage(s);
         transition(s, SLOT_ON_UNUSED);
         closed_pages_keep(s);
         apply_thread_checkpoint(s->db.writer);
@@ -258,19 +288,38 @@ void slot_note_use(slot *s) {
         rq_list_append(&s->registry->open, &s->node);
 }
 
+/* A failed slot that loses its spool only loses that attempt at a repair. */
+static void tend_spool(slot *s) {
+        rq_err e = spool_settle(s->spool);
+        if (e >= 0 && s->phase == SLOT_RUNNING && s->pending.size == 0 &&
+            registry_queued_bytes(s->registry, s->entry.number) < UNSPOOLED_BYTES)
+                e = spool_take(s->spool, &s->pending);
+        if (e < 0)
+                (void) rq_log_error(e, "Cannot keep the writes that reach the database \"%s\" during its repair",
+                                    s->entry.name);
+        if (e < 0 && s->phase != SLOT_FAILED)
+                halt_soon(s, "the writes that reached it during its repair are lost on this node");
+        else if (e < 0 || (s->phase == SLOT_RUNNING && spool_is_empty(s->spool)))
+                s->spool = spool_free(s->spool);
+}
+
 void slot_submit(slot *s) {
         registry *r = s->registry;
-        if (s->phase != SLOT_RUNNING || s->pending.size == 0)
+        if (s->spool != NULL)
+                tend_spool(s);
+        if (s->phase != SLOT_RUNNING || s->pending.size == 0 || s->fault != NULL)
                 return;
         const rq_err e = database_submit(&s->db, rq_buf_bytes(&s->pending), &s->pending, &r->disk_uuid,
                                          &r->skipped_index);
         if (e == RQ_EDIVERGED)
-                slot_fail(s, "it has applied other entries than the log has");
+                halt_soon(s, "it has applied other entries than the log has");
         if (e < 0)
                 return; /* without memory, the next tick tries again */
         rq_buf_done(&s->pending);
         s->submitted_index = s->last_index;
         slot_note_use(s);
+        if (s->spool != NULL && registry_queued_bytes(r, s->entry.number) < UNSPOOLED_BYTES)
+                rq_wake_signal(&s->wake); /* the writer has no news if the database had all of these */
 }
 
 static void log_replaced(const slot *s) {
@@ -298,6 +347,9 @@ static void on_opened(slot *s) {
         s->evict_us = 0;
         s->has_finished = s->is_working = false;
         s->was_used = true;
+        s->told_damage = DAMAGE_NONE;
+        if (slot_is_default(s) && repaired_files_are_placeholder(s->db.options.folder_fd))
+                s->fault = "its files cannot be opened, and are quarantined in aside/";
         const rq_err e = slot_brief_writer(s);
         if (e < 0) {
                 give_up(s, e);
@@ -315,8 +367,8 @@ static void on_opened(slot *s) {
 static void on_closed(slot *s) {
         s->registry->has_closed = true;
         rq_wake_done(&s->wake);
-        if (s->phase == SLOT_PURGING)
-                slot_fail(s, "it is purged");
+        if (s->phase == SLOT_FAILING)
+                slot_fail(s, s->fault);
         else
                 transition(s, SLOT_ON_CLOSED); /* the registry frees it, unless it is needed again */
 }
@@ -343,7 +395,8 @@ void slot_close_retired(slot *s) {
         rq_assert(s->entered_count == 0);
         forget_replaced(s);
         slot_close_files(s);
-        rq_buf_done(&s->pending);
+        drop_records(s);
+        s->fault = NULL;
         s->last_index = s->applied_index = s->durable_index = s->forked_index = 0;
         s->fork_count = 0;
         transition(s, SLOT_ON_CLOSED);
@@ -379,6 +432,8 @@ static void take_news(slot *s) {
                 next = RQ_TAKE(out->next, NULL);
                 replaced |= out->replaced;
                 s->db.state = out->state;
+                if (r->skipped_index < out->state.index && registry_refuses(r, s->entry.number))
+                        r->skipped_index = out->state.index;
                 if (out->forks)
                         begin_fork(s, out);
                 out->shortage.database = s->entry.number;
@@ -391,6 +446,7 @@ static void take_news(slot *s) {
         }
         s->db.forgotten_us = applier_forgotten_us(s->db.applier);
         note_position(s);
+        slot_watch_damage(s);
         s->is_working = status.condition == APPLY_WORKING && status.stuck_index == 0 && status.large_index == 0;
         s->has_finished = status.condition == APPLY_ENDED || status.condition == APPLY_SWAPPED;
         /* Before any use hears of it, so that no read after the load's result sees the old file. */
@@ -401,7 +457,51 @@ static void take_news(slot *s) {
         slot_tell(s, USE_NEWS);
 }
 
+/* --- halting ---------------------------------------------------------------------------------- */
+
+/* Forks that are being copied from it fail, and are repaired by themselves. */
+void slot_halt(slot *s) {
+        RQ_CLEANUP(rq_buf_done) rq_buf unapplied = {0};
+        if (s->phase == SLOT_WAITING)
+                slot_fail(s, s->fault);
+        if (slot_phase_after(s->phase, SLOT_ON_HALTED) == SLOT_NO_PHASE)
+                return;
+        if (slot_has_writer(s)) {
+                (void) apply_thread_take_queue(s->db.writer, &unapplied);
+                take_news(s);
+        }
+        transition(s, SLOT_ON_HALTED);
+        drop_records(s);
+        s->evict_us = rq_clock_mono_us();
+        EACH_SLOT(&s->registry->others, fork)
+                if (fork->phase == SLOT_FORKING && fork->source == &s->db)
+                        atomic_store(&fork->stop, true);
+        rq_task_post(&s->registry->settle);
+}
+
+static void finish_halting(slot *s) {
+        transactions_note_loss(s->db.transactions, "it was rolled back because this node's copy of the database is "
+                                                   "damaged");
+        if (slot_is_default(s)) {
+                slot_fail(s, s->fault);
+                return;
+        }
+        transition(s, SLOT_ON_VACATED);
+        atomic_store(&s->stop, true);
+        start_task(s, s->registry->openers, slot_close_task);
+}
+
+void slot_resume(slot *s) {
+        s->is_shed = s->awaits_restart = false;
+        atomic_store(&s->stop, false);
+        transition(s, SLOT_ON_REPAIRED);
+        if (slot_is_default(s))
+                slot_open(s);
+}
+
 void slot_advance(slot *s) {
+        if (s->fault != NULL)
+                slot_halt(s);
         if (s->phase == SLOT_DRAINING && s->durable_index >= s->submitted_index) {
                 transition(s, SLOT_ON_DURABLE);
                 start_task(s, s->registry->openers, slot_close_task);
@@ -409,7 +509,9 @@ void slot_advance(slot *s) {
                 forget_replaced(s);
                 transition(s, SLOT_ON_VACATED);
                 begin_opening(s);
-        } else if ((s->phase == SLOT_LEAVING || s->phase == SLOT_RETIRING) && rq_clock_mono_us() >= s->evict_us) {
+        } else if (s->phase == SLOT_HALTING && s->entered_count == 0 && s->fork_count == 0) {
+                finish_halting(s);
+        } else if (s->phase >= SLOT_LEAVING && s->phase <= SLOT_HALTING && rq_clock_mono_us() >= s->evict_us) {
                 slot_tell(s, USE_EVICT);
         }
 }
@@ -431,6 +533,8 @@ static void on_wake(void *arg) {
                         on_closed(s);
         } else if (slot_has_writer(s) || s->phase == SLOT_RETIRING) {
                 take_news(s);
+                if (s->spool != NULL)
+                        slot_submit(s);
         }
         slot_advance(s);
         if (r->waiting_count > 0)

@@ -8,6 +8,7 @@
 
 #include "base/table.h"
 #include "core/slot_phase.h"
+#include "disk/spool.h"
 #include "registry/fork_copy.h"
 #include "registry/registry.h"
 #include "sqlite/statement_figures.h"
@@ -33,7 +34,12 @@ typedef struct slot {
         bool is_working;     /* as of its last news, its writer has no condition to report */
         bool has_finished;   /* its writer has ended, and the loop has taken its last output and position */
 
+        damage_kind told_damage; /* of its open files, to on_damaged */
+        const char *fault;   /* why it has to halt by itself, until it has failed; NULL: it needn't */
+
         rq_buf pending;           /* records that its writer hasn't got */
+        spool *spool;             /* later ones, from the beginning of a repair until it has caught up; else NULL */
+        uint64_t dropped_index;   /* of the last record before those */
         uint64_t last_index;      /* of the last record that was routed to it */
         uint64_t submitted_index; /* of the last one that its writer has got */
         uint64_t applied_index, durable_index;
@@ -68,7 +74,7 @@ struct registry {
         thread_pool *writers, *checkpoints, *compressor, *openers, *copiers;
         pool_task trim;   /* returns free memory to the system */
         bool has_closed;  /* a database, since the last trim */
-        bool after_crash, finishing;
+        bool after_crash, finishing, is_closing;
 
         slot *main;                 /* slot 0 */
         rq_table slots;             /* by number */
@@ -80,6 +86,7 @@ struct registry {
         rq_list touched;            /* slots with new pending records */
         rq_list closed;             /* closed_pages.c */
         rq_table closed_by_number;
+        rq_table refused;           /* numbers, as keys */
         rq_task settle;
         rq_timer evict;
 
@@ -104,6 +111,13 @@ static inline bool slot_is_gone(const slot *s) {
         return !slot_is_default(s) && s->entry.number <= c->index && catalog_find(c, s->entry.number) == NULL;
 }
 static inline bool slot_is_busy(const slot *s) { return s->last_index > s->applied_index; }
+static inline bool slot_is_halted(const slot *s) {
+        return s->phase == SLOT_HALTING || s->phase == SLOT_FAILING || s->phase == SLOT_FAILED;
+}
+static inline bool slot_has_records(const slot *s) { return s->pending.size > 0 || s->spool != NULL; }
+static inline bool slot_serves(const slot *s) {
+        return s->phase == SLOT_RUNNING && s->fault == NULL && !registry_refuses(s->registry, s->entry.number);
+}
 static inline bool slot_awaits_source(const slot *s) { return s->phase == SLOT_FORKING && s->source == NULL; }
 static inline bool slot_has_writer(const slot *s) { return s->phase == SLOT_RUNNING || s->phase == SLOT_DRAINING; }
 
@@ -131,7 +145,10 @@ void slot_close_retired(slot *s);
 void slot_note_use(slot *s);
 void slot_submit(slot *s);  /* its pending records, if it is running */
 void slot_advance(slot *s); /* to its next phase, if that is due */
-void slot_fail(slot *s, const char *why);
+void slot_fail(slot *s, const char *why); /* why: for on_damaged; NULL: it isn't told */
+void slot_halt(slot *s);    /* begins to make it fail, unless a task has it */
+void slot_resume(slot *s);  /* opens a failed one again */
+void slot_watch_damage(slot *s);
 void slot_tell(slot *s, use_event event);
 
 /* slot_files.c: the tasks, whose argument is the slot. */
@@ -144,6 +161,7 @@ void slot_close_files(slot *s);
 /* closed_pages.c. When it begins to drain; when it has been opened; about each second. */
 void closed_pages_keep(slot *s);
 void closed_pages_resume(slot *s);
+void closed_pages_forget(registry *r, uint64_t number);
 void closed_pages_expire(registry *r, uint64_t now_us);
 
 /* writers.c. Tells a new writer what the others were told. Errors: RQ_ENOMEM. */

@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "disk/catalog_file.h"
 #include "disk/recover.h"
+#include "disk/repaired_files.h"
 #include "disk/state_file.h"
 #include "execute/crash.h"
 #include "log/log.h"
@@ -69,6 +70,8 @@ static rq_err open_directory(slot *s) {
         else if ((o->folder_fd = openat(r->directory_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
                 e = files_io_error(errno);
         if (e >= 0)
+                e = repaired_files_finish(r->io, o->folder_fd);
+        if (e >= 0)
                 e = state_file_read(r->io, o->folder_fd, &state, &problem);
         if (e == RQ_ENOENT && !may_be_new)
                 return damaged(s, "its directory, or the file state in it, is missing");
@@ -78,7 +81,8 @@ static rq_err open_directory(slot *s) {
 }
 
 static rq_err open_files(slot *s) {
-        rq_err r = slot_is_default(s) ? RQ_OK : open_directory(s);
+        rq_err r = slot_is_default(s) ? repaired_files_finish(s->registry->io, s->db.options.folder_fd)
+                                      : open_directory(s);
         if (r >= 0)
                 r = database_open(&s->db);
         if (r >= 0 && slot_is_default(s)) { /* its files have the notes of the whole process */

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "consensus.pb-c.h"
 #include "disk/catalog_file.h"
+#include "replication/relay.h"
 
 enum { OLD_MARKS_MAX = 8 }; /* in one APPLIED, before IPC_MINOR_DATABASE_MARKS */
 
@@ -13,13 +14,16 @@ static uint64_t number_after(const database_catalog *c, uint64_t number) {
         return DEFAULT_DATABASE;
 }
 
+/* A database that a majority has refuted takes no part in comparisons until it is repaired. */
+static bool abstains(const store *s, uint64_t number) { return registry_refuses(s->registry, number); }
+
 void store_digested(store *s, digest_result *result) {
         uint8_t packed[2 * CONTENT_NAME_BYTES_MAX + DATABASE_NAME_BYTES_MAX + DAMAGE_TEXT_BYTES + 150];
         const catalog_entry *entry = catalog_find(router_catalog(s->router), result->database);
         const content_piece *piece = &result->piece;
         Rq__Digest body = RQ__DIGEST__INIT;
         body.index = result->index;
-        body.hash = piece->hash;
+        body.hash = abstains(s, result->database) ? 0 : piece->hash;
         body.rows = piece->rows;
         body.end = piece->end;
         body.cpu_us = result->cpu_us;
@@ -34,10 +38,13 @@ void store_digested(store *s, digest_result *result) {
         body.next_database = number_after(router_catalog(s->router), result->database);
         if (entry != NULL)
                 body.database_name = (char *) (uintptr_t) entry->name;
+        if (repairs_damage_of(s->repairs, result->database) != NULL)
+                body.damage = (char *) (uintptr_t) repairs_damage_of(s->repairs, result->database);
         rq_assert(rq__digest__get_packed_size(&body) <= sizeof packed);
         const size_t size = rq__digest__pack(&body, packed);
-        if (piece->hash != 0)
-                outcome_marks_add(&s->db->digests, (outcome_mark) { .index = result->index, .hash = piece->hash });
+        if (body.hash != 0)
+                s->marks.digests[s->marks.digest_count++ % OUTCOME_MARKS_MAX] =
+                        (database_mark) { result->database, result->index, body.hash };
         /* If a digest gets lost, nothing is concluded from that, and the next ones will arrive. */
         if (s->consensus != NULL && ipc_link_protocol_minor(s->consensus) >= IPC_MINOR_DIGEST)
                 (void) ipc_link_send(s->consensus, IPC_DIGEST, 0, rq_bytes_of(packed, size),
@@ -48,11 +55,12 @@ void store_digested(store *s, digest_result *result) {
 /* --- marks (docs/internals/repair.md#comparison) ------------------------------------------------------------------ */
 
 static void note_position(store *s, uint64_t number, const store_state *state) {
-        mark_table_advance(&s->marks.table, (database_mark) { number, state->index, state->outcome_hash });
+        if (!abstains(s, number))
+                mark_table_advance(&s->marks.table, (database_mark) { number, state->index, state->outcome_hash });
 }
 
 void outcomes_note(store *s, database *d, const apply_output *out) {
-        for (size_t i = 0; i < out->marks.count; i++)
+        for (size_t i = 0; i < out->marks.count && !abstains(s, d->options.number); i++)
                 mark_table_add(&s->marks.table,
                                (database_mark) { d->options.number, out->marks.v[i].index, out->marks.v[i].hash });
 }
@@ -78,6 +86,7 @@ static void note_closed(store *s) {
                         at++;
                 const bool has_row = at < t->count && t->rows[at].database == e->number;
                 if (e->durable_index > (has_row ? mark_row_last(&t->rows[at])->index : 0) &&
+                    !registry_awaits_opening(s->registry, e->number) &&
                     database_directory_position(registry_directory_fd(s->registry), e->number, &state))
                         note_position(s, e->number, &state);
         }
@@ -126,8 +135,24 @@ size_t outcomes_take_marks(store *s, database_mark ret_marks[static APPLIED_MARK
         return count;
 }
 
-bool outcomes_are_own(const store *s, uint64_t index, uint64_t own_hash, bool *ret_is_content) {
-        uint64_t hash;
-        *ret_is_content = outcome_marks_find(&s->db->digests, index, &hash) && hash == own_hash;
-        return *ret_is_content || mark_table_search(&s->marks.table, (outcome_mark) { index, own_hash }) != NULL;
+bool outcomes_find(const store *s, outcome_mark own, uint64_t *ret_database, bool *ret_is_content) {
+        const mark_row *row = mark_table_search(&s->marks.table, own);
+        *ret_is_content = false;
+        *ret_database = row != NULL ? row->database : DEFAULT_DATABASE;
+        for (size_t i = 0; i < s->marks.digest_count && i < OUTCOME_MARKS_MAX; i++) {
+                const database_mark *digest = &s->marks.digests[i];
+                if (digest->index == own.index && digest->hash == own.hash) {
+                        *ret_is_content = true;
+                        *ret_database = digest->database;
+                }
+        }
+        return *ret_is_content || row != NULL;
+}
+
+void outcomes_withdraw(store *s, uint64_t number) {
+        mark_table_add(&s->marks.table, (database_mark) { number, MARK_PURGED, 0 });
+        mark_table_seal(&s->marks.table);
+        s->marks.told = (mark_cursor) {0};
+        s->marks.digest_count = 0;
+        relay_tell_state(s, true);
 }

@@ -22,7 +22,9 @@ size_t outcomes_take_marks(store *s, database_mark ret_marks[static APPLIED_MARK
 /* Tells consensus the digest of a piece of the content. Takes what the result holds. */
 void store_digested(store *s, digest_result *result);
 
-/* Whether this store has reported that hash for that index. *ret_is_content: as a digest. */
-bool outcomes_are_own(const store *s, uint64_t index, uint64_t own_hash, bool *ret_is_content);
+/* Whether this store has reported that mark, and of which database. *ret_is_content: as a digest. */
+bool outcomes_find(const store *s, outcome_mark own, uint64_t *ret_database, bool *ret_is_content);
+/* Withdraws the marks of a refuted database, and all digests. */
+void outcomes_withdraw(store *s, uint64_t number);
 
 #endif

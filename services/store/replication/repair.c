@@ -9,6 +9,7 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 #include "replication/outcomes.h"
+#include "replication/relay.h"
 #include "replication/stream.h"
 #include "state/access_state.h"
 
@@ -49,13 +50,14 @@ void store_serve_nothing(store *s) {
         reads_refuse(s->reads, s->misfit);
 }
 
-/* The database may be wrong. That is noted for the next start, and nothing more is served from it. */
+/* If the database cannot be repaired by itself, the next start quarantines all of them. */
 void store_set_aside(store *s, uint64_t index, uint64_t own_hash, uint64_t majority_hash) {
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        uint64_t number;
         bool content;
         if (s->out) /* that is known, and the database stays as it is */
                 return;
-        const bool own = outcomes_are_own(s, index, own_hash, &content);
+        const bool own = outcomes_find(s, (outcome_mark) { index, own_hash }, &number, &content);
         if (s->stopping || s->replacing || !own || own_hash == majority_hash) {
                 rq_log_warning("The outcome at index %llu that a majority is said to differ from isn't this "
                                "database's: it stays",
@@ -66,6 +68,12 @@ void store_set_aside(store *s, uint64_t index, uint64_t own_hash, uint64_t major
                 &text, "%s index %llu (%016llx) differ from those of a majority of the nodes (%016llx)",
                 content ? "the rows as of" : "the outcomes of the log's entries up to", (unsigned long long) index,
                 (unsigned long long) own_hash, (unsigned long long) majority_hash);
+        if (r >= 0 && relay_replaces_one(s) && rq_buf_append(&text, "", 1) >= 0) {
+                repairs_note_damage(s->repairs, number, DAMAGE_DIVERGED, (const char *) text.data);
+                outcomes_withdraw(s, number);
+                stream_report_soon(s, true);
+                return;
+        }
         if (r >= 0 && aside_has_marked(rq_service_folder_fd(s->service))) {
                 stay_out(s, index, &text);
                 return;
@@ -145,9 +153,11 @@ bool store_rejects_records(store *s, rq_bytes records) {
 }
 
 /* A database that was set aside may be the only copy, until this one has all that its cluster has committed. */
-void store_forget_aside(const store *s) {
+void store_tend_repairs(const store *s) {
+        const uint64_t cutoff_us = s->db->state.history ? s->named_history.cutoff_us : 0;
+        repairs_tick(s->repairs, store_forgotten_us(s), cutoff_us);
         if (s->consensus != NULL && s->commit_index > 0 && router_applied_index(s->router) >= s->commit_index &&
-            s->wanted_index == 0 && s->misfit[0] == '\0')
+            s->wanted_index == 0 && s->misfit[0] == '\0' && repairs_damage_of(s->repairs, DEFAULT_DATABASE) == NULL)
                 aside_forget(rq_service_folder_fd(s->service), rq_service_folder_path(s->service),
-                             store_forgotten_us(s), s->db->state.history ? s->named_history.cutoff_us : 0);
+                             store_forgotten_us(s), cutoff_us);
 }

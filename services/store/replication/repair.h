@@ -22,7 +22,8 @@ void store_read_wanted(store *s);
  * entries than they have. True: these records do, and a snapshot was requested instead. */
 bool store_rejects_records(store *s, rq_bytes records);
 
-/* To be called about each second: deletes quarantined files that `history forget` or their age covers. */
-void store_forget_aside(const store *s);
+/* To be called about each second, before router_tick(): continues repairs, and deletes quarantined files that
+ * `history forget` or their age covers. */
+void store_tend_repairs(const store *s);
 
 #endif

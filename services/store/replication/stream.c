@@ -5,6 +5,7 @@
 #include "history/forgotten.h"
 #include "log/log.h"
 #include "replication/outcomes.h"
+#include "replication/relay.h"
 #include "replication/repair.h"
 #include "replication/size_limits.h"
 #include "requests/messages.h"
@@ -60,9 +61,10 @@ static void fetch_if_wanted(store *s) {
         s->is_moved = false;
         outcomes_on_fetch(s);
         commit_stream_asked(&s->stream, from.index, from.term);
+        relay_tell_state(s, false);
         if (router_is_active(s->router))
                 store_tell_full_databases(s, true);
-        stream_report_soon(s, false);
+        stream_report_soon(s, repairs_want_snapshot(s->repairs));
         s->told_stuck_index = s->told_large_index = 0;
         tell_stuck(s);
 }
@@ -166,6 +168,7 @@ static void tell_applied(void *arg) {
                 .state = &s->db->state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
                 .forgotten_us = store_forgotten_us(s), .clock = &clock, .profile = &s->profile,
                 .purged_index = router_catalog(s->router)->purged_index,
+                .wants_snapshot = repairs_want_snapshot(s->repairs),
                 .silent = RQ_TAKE(s->silent, (silent_load) {0}),
         };
         s->tell_pending = false;

@@ -141,7 +141,7 @@ void send_applied(ipc_link *link, const applied_report *report, const database_m
         message.switched_profile = state->foreign_keys.switched ? report->profile->switched_digest : 0;
         message.outcome_hash = state->outcome_hash;
         message.disk_full = report->disk_full;
-        message.damaged = report->routed != NULL && report->routed->damaged_count > 0;
+        message.damaged = report->wants_snapshot;
         message.blocked = report->routed != NULL && report->routed->blocked_count > 0;
         message.silent_group = report->silent.group;
         message.silent_database = report->silent.database;

@@ -34,6 +34,7 @@ void store_begin_replacing(store *s) {
         commit_stream_reset(&s->stream);
         s->stream.id = id;
         s->replacing = true;
+        repairs_cancel(s->repairs);
         registry_retire_default(s->registry);
 }
 
@@ -41,11 +42,13 @@ rq_err store_finish_replacing(store *s) {
         reads_end_running(s->reads);
         router_close(s->router, false);
         mark_table_done(&s->marks.table);
+        s->marks.digest_count = 0;
         s->all = (registry_summary) {0};
         const rq_err r = store_open_databases(s);
         if (r < 0)
                 return r;
         s->replacing = false;
+        repairs_note_snapshot(s->repairs);
         store_tell_access(s, NULL);
         change_links_replaced(s->change_links);
         return RQ_OK;

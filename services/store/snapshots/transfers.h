@@ -41,7 +41,7 @@ struct snapshots {
         snapshots_stats stats;
 };
 
-static inline bool is_reopening(const store *s) { return registry_running(s->registry, DEFAULT_DATABASE) == NULL; }
+static inline bool is_reopening(const store *s) { return registry_default_is_reopening(s->registry); }
 
 /* sending.c */
 void outgoing_end(outgoing *o);

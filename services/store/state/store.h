@@ -10,6 +10,7 @@
 #include "ipc/ipc_endpoint.h"
 #include "mark_table.h"
 #include "registry/router.h"
+#include "repair/repairs.h"
 #include "requests/gateways.h"
 #include "requests/reads.h"
 #include "requests/results.h"
@@ -45,6 +46,7 @@ typedef struct store {
         struct scrub *scrub;
         results *results;
         snapshots *snapshots;
+        repairs *repairs;
         change_links *change_links;
         gateways gateways;
         statement_figures *figures;
@@ -69,6 +71,8 @@ typedef struct store {
                 mark_table table;
                 mark_cursor told;     /* to consensus, since the last FETCH */
                 uint64_t floor_index; /* when the catalog was last checked */
+                database_mark digests[OUTCOME_MARKS_MAX]; /* the latest, as a ring */
+                size_t digest_count;
         } marks;                      /* replication/outcomes.c */
         execution_profile profile;
         bool is_moved;       /* the directory may be another node's (disk/place.h), and consensus hasn't seen it yet */

@@ -20,7 +20,7 @@ char *store_condition(store *s, char *text, size_t size) {
         registry_visit(s->registry, note_failure, &status);
         unsigned long long index = s->db->state.index, next = status.failed_index, commit = s->commit_index;
         const unsigned long long applied = router_applied_index(s->router);
-        if (registry_running(s->registry, DEFAULT_DATABASE) == NULL)
+        if (registry_default_is_reopening(s->registry))
                 (void) snprintf(text, size, "replacing the database, at entry %llu", index);
         else if (s->stopping)
                 (void) snprintf(text, size, "stopping, at entry %llu", index);
@@ -41,9 +41,9 @@ char *store_condition(store *s, char *text, size_t size) {
         else if (status.condition == APPLY_RETRYING)
                 (void) snprintf(text, size, "stopped: %s, at entry %llu; trying again",
                                 rq_err_text(status.error), next);
-        else if (s->all.damaged_count > 0)
-                (void) snprintf(text, size, "a named database is damaged, see the log; the others are at "
-                                            "entry %llu", index);
+        else if (repairs_damaged_count(s->repairs) > 0)
+                (void) snprintf(text, size, "a database is damaged, see the log; the others are at entry %llu",
+                                (unsigned long long) router_catalog(s->router)->index);
         else if (s->misfit[0] != '\0')
                 (void) snprintf(text, size, "serving nothing, at entry %llu: %.140s", index, s->misfit);
         else if (s->consensus == NULL)

@@ -405,9 +405,7 @@ static void add_affected(const affected *a, const char *alarm, uint64_t id) {
 }
 
 static void on_faults(void *arg, uint64_t id, registry_faults faults) {
-        if (faults.damaged)
-                add_affected(arg, "database_damaged", id);
-        if (faults.damaged || faults.stopped)
+        if (faults.stopped)
                 add_affected(arg, "apply_stopped", id);
         if (faults.fork_lacks_space)
                 add_affected(arg, "fork_disk_full", id);
@@ -415,11 +413,15 @@ static void on_faults(void *arg, uint64_t id, registry_faults faults) {
                 add_affected(arg, "database_blocked", id);
 }
 
+static void on_damaged(void *arg, uint64_t id) { add_affected(arg, "database_damaged", id); }
+
 /* Which databases each alarm concerns. Empty if there is only the default database. */
 static json_t *alarm_databases(const store *s) {
         affected a = { router_catalog(s->router), json_object() };
-        if (a.catalog->count > 0)
+        if (a.catalog->count > 0) {
                 registry_list_faults(s->registry, on_faults, &a);
+                repairs_visit_damaged(s->repairs, on_damaged, &a);
+        }
         for (const catalog_entry *e = a.catalog->entries; e != NULL && e < a.catalog->entries + a.catalog->count; e++)
                 if (e->state == DATABASE_LIVE && size_limit_is_near(e->size_limit, e->bytes))
                         add_affected(&a, "database_near_limit", e->number);
@@ -428,9 +430,9 @@ static json_t *alarm_databases(const store *s) {
 
 /* What somebody must act on. */
 static json_t *alarms(const store *s, const apply_status *apply, const json_t *by_alarm) {
-        const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->all.stopped ||
-                           s->all.damaged_count > 0;
-        return json_pack("{s:b, s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
+        const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->all.stopped;
+        return json_pack("{s:b, s:b, s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
+                         "database_damaged", repairs_damaged_count(s->repairs) > 0,
                          "database_near_limit", json_object_get(by_alarm, "database_near_limit") != NULL,
                          "apply_stopped", (int) stuck, "fork_disk_full", (int) s->all.fork_lacks_space,
                          "database_refused", s->misfit[0] != '\0', "database_blocked", s->all.blocked_count > 0);
@@ -450,7 +452,7 @@ static json_t *databases(const store *s) {
                 file_bytes += inventory_items(&s->inventory)[i].space.database;
         return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "count", number(c->count - dropped), "dropped",
                          number(dropped), "open", number(all.open_count), "forking", number(all.forking_count),
-                         "damaged", number(all.damaged_count), "size", number(bytes), "queued_bytes",
+                         "damaged", number(repairs_damaged_count(s->repairs)), "size", number(bytes), "queued_bytes",
                          number(all.queued_bytes), "file_size", number(file_bytes));
 }
 
@@ -463,6 +465,7 @@ static void add_figures(json_t *o, const store *s, const apply_status *apply) {
         (void) json_object_set_new(o, "errors",
                                    json_pack("{s:o, s:o}", "reads", errors(s, false), "writes", errors(s, true)));
         (void) json_object_set_new(o, "scrub", scrub_json(s->scrub));
+        (void) json_object_set_new(o, "repairs", repairs_status(s->repairs));
         json_t *by_alarm = alarm_databases(s);
         (void) json_object_set_new(o, "alarms", alarms(s, apply, by_alarm));
         (void) json_object_set_new(o, "alarm_databases", by_alarm);

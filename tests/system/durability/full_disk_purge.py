@@ -92,7 +92,7 @@ def recovers(c, nodes, name):
         b = Base(node, name)
         wait_for("a write", LONG, lambda b=b: b.execute(WRITE, params="timeout=5s"), 0.3)
         wait_for("the last trace to go", LONG, lambda n=node: not glob.glob(os.path.join(n.data_dir, "store", "databases", "*.*")))
-        c.check(b.values("SELECT name FROM who") == [b.secret] and "Cannot use the database" not in node.log(), "no database is damaged")
+        c.check(b.values("SELECT name FROM who") == [b.secret] and "is damaged" not in node.log(), "no database is damaged")
     c.check(len({tuple(Base(node, name).values("SELECT length(v) FROM t")) for node in nodes}) == 1, "all nodes have the same rows")
 
 

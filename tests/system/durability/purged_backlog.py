@@ -46,7 +46,7 @@ def purge(node: Node, name: str, reuses_name: bool = False) -> str:
 def check_released(c: cases.Case, node: Node, directory: str) -> None:
     wait_for("the directory's deletion", LONG, lambda: not glob.glob(os.path.join(node.data_dir, directory)))
     c.check(node.client(LONG).request("POST", "/snapshot").status in (200, 204), "a snapshot")
-    c.check("Cannot use the database" not in node.log() and "Cannot apply" not in node.log(), "no damage is reported")
+    c.check("is damaged" not in node.log() and "Cannot apply" not in node.log(), "no damage is reported")
 
 
 def alone(c: cases.Case) -> Node:

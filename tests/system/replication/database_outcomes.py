@@ -42,11 +42,11 @@ def a_last_write_differs_during_long_writes(c):
         finally:
             for path in ("%s.%s" % (release, node.mark) for release in releases for node in cluster):
                 pathlib.Path(path).touch()
-        wait_for("the quarantine", LONG, lambda: set_aside(victim), 0.2)
+        wait_for("the quarantine", LONG, lambda: set_aside(victim, "databases", str(number)), 0.2)
         wait_for("the repair", 5 * LONG, lambda: equal_everywhere(cluster, index), 0.2)
         victim.wait_ready(LONG)
         c.check(Base(victim, "shop").values("SELECT count(*) FROM t") == [0], "the node has the majority's rows")
-        c.check(sum(set_aside(node) for node in cluster) == 1, "no other node is quarantined")
+        c.check(sum(set_aside(node, "databases", str(number)) + set_aside(node) for node in cluster) == 1, "nothing else is quarantined")
 
 
 def lifecycle_steps_and_restarts_are_no_difference(c):

@@ -140,7 +140,7 @@ def a_change_stream_notices_damage_of_a_closed_database(c):
     c.need(ask(node, "GET", target).status == 200, "a reader has all changes")
     os.unlink(crowd_out(node, base, others) + "/state")
     ask(node, "POST", base + "/db/execute?timeout=300ms", ["INSERT INTO t VALUES(2)"])
-    c.need(node.log_says("Cannot use the database"), "the next write finds the damage")
+    c.need(node.log_says("is damaged on this node"), "the next write finds the damage")
     c.check(ask(node, "GET", target).status == 503, "the reader is sent to another node")
 
 

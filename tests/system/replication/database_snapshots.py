@@ -26,6 +26,7 @@ from rqnode import free_port
 
 LONG = 120.0
 SEEDED = "The database is the snapshot of another node now"
+REPAIRED = 'The database "b" was repaired'
 SUMMARY = "SELECT count(*), coalesce(sum(length(v)), 0), group_concat(substr(v, 1, 24)) FROM t"
 
 
@@ -161,7 +162,7 @@ def a_join_during_writes_creates_drops_and_forks(c):
     wanted = content(first)
     c.check({name: rows[0][0] for name, rows in wanted.items()} == {**churn.rows, "undone": 2}, "rows: %s" % churn.rows)
     c.all_have(nodes, wanted)
-    c.check(not any("Cannot use the database" in node.log() for node in nodes), "a set lacked a database")
+    c.check(not any("is damaged on this node" in node.log() for node in nodes), "a set lacked a database")
 
 
 def a_transfer_is_killed_at_each_step(c):
@@ -242,14 +243,14 @@ def a_changed_row_is_named_and_repaired(c):
                           capture_output=True, text=True, timeout=LONG, check=False)
     named = ["b", "t", victim.node_id] in [line.replace("|", " ").replace("│", " ").split() for line in told.stdout.splitlines()]
     c.check(named or "has diverged" in victim.log(), "rqctl consistency: %s" % (told,))    # the background check may be first
-    wait_for("the repair", LONG, lambda: SEEDED in victim.log(), 0.1)
+    wait_for("the repair", LONG, lambda: REPAIRED in victim.log(), 0.1)
     c.all_have(cluster, wanted)
     c.check(c.all_agree(leader)["databases"] == 4, "all databases are counted")
-    c.check(os.path.exists(store_path(victim, "aside", 1, "databases", numbers["b"], "db.sqlite")), "the differing database is kept")
+    c.check(os.path.exists(store_path(victim, "databases", numbers["b"], "aside", 1, "db.sqlite")), "the differing database is kept")
 
 
 def the_background_check_finds_a_deleted_directory(c):
-    """On the leader, which must hand over first. Nobody reads or writes the database."""
+    """On the leader. Nobody reads or writes the database."""
     cluster, numbers = c.filled(["a", "b"])
     wanted = content(cluster[0])
     c.all_have(cluster, wanted)
@@ -259,8 +260,8 @@ def the_background_check_finds_a_deleted_directory(c):
     cluster.start()
     cluster.wait_ready(LONG)
     ask(led(cluster), "POST", "/leader", {"id": victim.node_id})
-    wait_for("the repair", LONG, lambda: SEEDED in victim.log(), 0.1)
-    c.check('Cannot use the database "b"' in victim.log(), "the log names the database")
+    wait_for("the repair", LONG, lambda: REPAIRED in victim.log(), 0.1)
+    c.check('The database "b" is damaged' in victim.log(), "the log names the database")
     c.all_have(cluster, wanted)
 
 
@@ -278,7 +279,7 @@ def the_background_check_returns_while_databases_are_created(c):
         while time.monotonic() < begin + 15:    # A pass begins every 10 s. This one has left the default database by then.
             replace_database(next(numbers))
         execute(cluster[0], "INSERT INTO t(v) VALUES(fragile('not %s'))" % victim.mark)
-        wait_for("the difference to be found", LONG, lambda: replace_database(next(numbers)) or "The database has diverged" in victim.log())
+        wait_for("the difference to be found", LONG, lambda: replace_database(next(numbers)) or "has diverged on this node" in victim.log())
     c.check(created.count(201) > 15, "more databases were created than a pass compares meanwhile: %s" % created)
 
 

@@ -93,8 +93,8 @@ def compare_now(node):
     return wait_for("it is through", LONG, lambda: [found for found in [json.loads(ask(node, "GET", "/consistency").body)] if found["state"] == "done"], 0.1)[0]["differences"]
 
 
-def set_aside(node):
-    return os.path.exists(os.path.join(node.data_dir, "store", "aside", "1", "diverged"))
+def set_aside(node, *directory):
+    return os.path.exists(os.path.join(node.data_dir, "store", *directory, "aside", "1", "diverged"))
 
 
 def see_it(node):

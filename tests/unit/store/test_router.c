@@ -272,6 +272,8 @@ typedef struct world {
         database *main;
         router *router;
         uint64_t results;
+        uint64_t damaged[8];
+        size_t damaged_count;
         bool may_be_damaged, may_restart, restarts;
 } world;
 
@@ -298,9 +300,12 @@ static void on_progress(void *arg) {
                 told->most_open = all.open_count;
 }
 
-static void on_damaged(void *arg, uint64_t number, const char *why) {
-        if (((const world *) arg)->may_be_damaged)
+static void on_damaged(void *arg, uint64_t number, damage_kind kind, const char *why) {
+        world *w = arg;
+        if (w->may_be_damaged && kind == DAMAGE_FILES && w->damaged_count < sizeof w->damaged / sizeof w->damaged[0]) {
+                w->damaged[w->damaged_count++] = number;
                 return;
+        }
         (void) fprintf(stderr, "database %" PRIu64 ": %s\n", number, why);
         abort();
 }
@@ -366,6 +371,14 @@ static void make_durable(world *w) {
         apply_thread_checkpoint(w->main->writer);
         router_checkpoint(w->router);
         UNTIL(w, router_floor_index(w->router) >= index);
+}
+
+/* Of those that aren't purged. */
+static size_t damaged_count(const world *w) {
+        size_t count = 0;
+        for (size_t i = 0; i < w->damaged_count; i++)
+                count += catalog_find(router_catalog(w->router), w->damaged[i]) != NULL;
+        return count;
 }
 
 static void ignore_event(database_use *use, use_event event) { (void) use, (void) event; }
@@ -608,7 +621,7 @@ static void run_for_a_while(world *w) {
 static void finish_and_restart(world *w, const setup *s) {
         feed(w, model.last);
         make_durable(w);
-        assert_true(summary_of(w).damaged_count == 0 && summary_of(w).blocked_count == 0);
+        assert_true(damaged_count(w) == 0 && summary_of(w).blocked_count == 0);
         check_all(w);
         world_close(w);
         world_open(w, s);
@@ -692,7 +705,7 @@ static void test_a_full_disk_discards_only_what_nobody_needs(void **state) {
         assert_true(has_directory(&w, source, "") && has_directory(&w, child, ""));
         feed(&w, before_purge);
         run_for_a_while(&w);
-        assert_int_equal(summary_of(&w).damaged_count, 0);
+        assert_int_equal(damaged_count(&w), 0);
         atomic_store(&copies_lack_space, false);
         finish_and_restart(&w, &s);
 }
@@ -770,14 +783,48 @@ static void test_purge_releases_a_damaged_database(void **state) {
         write_to(other);
         drop("a");
         feed(&w, model.last);
-        UNTIL(&w, summary_of(&w).damaged_count == 2);
+        UNTIL(&w, damaged_count(&w) == 2);
         purge("a");
         feed(&w, model.last);
         run_for_a_while(&w);
-        assert_int_equal(summary_of(&w).damaged_count, 1);
+        assert_int_equal(damaged_count(&w), 1);
         assert_int_equal(router_floor_index(w.router), intact); /* no floor between its write and its purge */
         drop("fork");
         purge("fork");
+        finish_and_restart(&w, &s);
+}
+
+/* Its own files stand in for the copy, because it has dropped no record. */
+static void test_a_halted_database_catches_up_from_its_spool(void **state) {
+        const setup s = { path, quick_io(), NULL, 0, 0 };
+        database_use use = { .on_event = ignore_event };
+        uint64_t needed;
+        world w;
+        (void) state;
+        begin_world();
+        begin_log();
+        const uint64_t numbers[] = { create("a", NULL), DEFAULT_DATABASE }, other = create("other", NULL);
+        world_open(&w, &s);
+        registry *r = router_registry(w.router);
+        for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+                feed(&w, model.last);
+                make_durable(&w);
+                const uint64_t floor = router_floor_index(w.router);
+                UNTIL(&w, registry_halt(r, numbers[i]));
+                assert_int_equal(registry_use(r, numbers[i], &use), RQ_EIO);
+                assert_int_equal(registry_keep_records(r, numbers[i], &needed), RQ_OK);
+                assert_in_range(needed, numbers[i], floor);
+                for (int writes = 0; writes < 5; writes++) {
+                        write_to(numbers[i]);
+                        write_to(other);
+                        feed(&w, model.last);
+                }
+                UNTIL(&w, registry_reached_index(r, other) == model.last);
+                check_database(&w, other);
+                assert_int_equal(router_applied_index(w.router), floor);
+                registry_resume(r, numbers[i]);
+                write_to(numbers[i]);
+        }
         finish_and_restart(&w, &s);
 }
 
@@ -971,6 +1018,7 @@ int main(int argc, char **argv) {
                 cmocka_unit_test(test_a_full_disk_discards_only_what_nobody_needs),
                 cmocka_unit_test(test_a_blocked_fork_leaves_its_writes_in_the_log),
                 cmocka_unit_test(test_purge_releases_a_damaged_database),
+                cmocka_unit_test(test_a_halted_database_catches_up_from_its_spool),
                 cmocka_unit_test(test_the_end_of_an_abandoned_load_lowers_no_position),
                 cmocka_unit_test(test_a_load_outlasts_an_older_drop_until_the_purge),
                 cmocka_unit_test(test_a_stop_waits_for_the_last_output_of_each_writer),

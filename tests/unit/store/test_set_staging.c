@@ -1,4 +1,5 @@
-/* A set of images replaces all databases or none, also after a kill or a power cut before any step. */
+/* A set of images replaces all databases or none, and a repair all files of one database or none, also after a kill or
+ * a power cut before any step. */
 #include "filled_place.h"
 
 #include <sys/wait.h>
@@ -6,9 +7,11 @@
 #include "base/cleanup.h"
 #include "core/set_format.h"
 #include "crash_tree.h"
+#include "disk/aside.h"
 #include "disk/catalog_file.h"
 #include "disk/image.h"
 #include "disk/incoming.h"
+#include "disk/repaired_files.h"
 #include "seed.h"
 #include "transfer/set_staging.h"
 
@@ -141,8 +144,54 @@ static const sample *restart(const place *store) {
         return s;
 }
 
-/* False: the installation has fewer steps. */
-static bool crash_before(uint64_t step, tree_crash how) {
+static rq_err repair_default(const files_io *io, int folder_fd, const sample *s, int committed_fd) {
+        RQ_CLEANUP(rq_closep) int staging_fd = -1;
+        set_staging *staging = NULL;
+        bool is_complete;
+        rq_err r = repaired_files_begin(io, folder_fd, &staging_fd);
+        const set_staging_options options = {
+                .io = io, .folder_fd = staging_fd,
+                .state = { .position = s->facts.position, .database = s->facts.database },
+        };
+        if (r >= 0)
+                r = set_staging_new(&options, &staging);
+        if (r >= 0)
+                r = set_staging_put(staging, rq_bytes_of(s->bytes, s->facts.bytes), &is_complete);
+        (void) set_staging_free(staging);
+        if (r >= 0)
+                r = repaired_files_commit(io, folder_fd, "the rows differ");
+        if (r >= 0 && write(committed_fd, "c", 1) != 1)
+                r = RQ_EIO;
+        return r < 0 ? r : repaired_files_finish(io, folder_fd);
+}
+
+static const sample *restart_after_repair(const place *store) {
+        store_state position;
+        assert_int_equal(repaired_files_finish(&files_io_kernel, store->folder_fd), RQ_OK);
+        assert_true(state_file_position(store->folder_fd, ".", &position));
+        const sample *s = position.index == new_set.facts.id.index ? &new_set : &old_set;
+        check_database(store, DEFAULT_DATABASE, s);
+        for (size_t i = 0; i < NAMED_COUNT; i++)
+                check_database(store, old_set.numbers[i], &old_set);
+        assert_false(repaired_files_are_committed(store->folder_fd));
+        return s;
+}
+
+/* aside/ is synced without the files_io, so the model of a power cut loses it. */
+static const sample *restart_with_quarantine(const place *store) {
+        const sample *s = restart_after_repair(store);
+        assert_int_equal(aside_has_marked(store->folder_fd), s == &new_set);
+        assert_int_equal(faccessat(store->folder_fd, "aside/1/" DATABASE_FILE_NAME, F_OK, 0) == 0, s == &new_set);
+        return s;
+}
+
+typedef struct replacement {
+        rq_err (*run)(const files_io *io, int folder_fd, const sample *s, int committed_fd);
+        const sample *(*restart)(const place *store);
+} replacement;
+
+/* False: the replacement has fewer steps. */
+static bool crash_before(const replacement *what, uint64_t step, tree_crash how) {
         static crash_tree tree;
         place *store = place_new(), *after_cut = place_new();
         int committed[2], status;
@@ -152,13 +201,13 @@ static bool crash_before(uint64_t step, tree_crash how) {
         const pid_t child = fork();
         if (child == 0) {
                 tree_init(&tree, step, step, how, store->folder_fd, after_cut->folder_fd);
-                _exit(install_set(&tree.io, store->folder_fd, &new_set, committed[1]) < 0);
+                _exit(what->run(&tree.io, store->folder_fd, &new_set, committed[1]) < 0);
         }
         (void) close(committed[1]);
         assert_int_equal(waitpid(child, &status, 0), child);
         const bool has_crashed = WIFEXITED(status) && WEXITSTATUS(status) == TREE_CRASH_EXIT;
         assert_true(has_crashed || status == 0);
-        const sample *found = restart(has_crashed && how != TREE_KILL ? after_cut : store);
+        const sample *found = what->restart(has_crashed && how != TREE_KILL ? after_cut : store);
         assert_true(read(committed[0], &byte, 1) == 0 || found == &new_set);
         (void) close(committed[0]);
         place_free(store);
@@ -170,9 +219,21 @@ static void test_a_crash_leaves_the_old_set_or_the_new(void **state) {
         const uint64_t stride = SHORT_OR(7, 1);
         uint64_t step = 1 + test_seed() % stride;
         (void) state;
-        while (crash_before(step, TREE_KILL) && crash_before(step, TREE_LOSES_ALL))
+        const replacement all = { install_set, restart };
+        while (crash_before(&all, step, TREE_KILL) && crash_before(&all, step, TREE_LOSES_ALL))
                 step += stride;
         assert_true(step > 40);
+}
+
+static void test_a_crash_leaves_the_old_files_or_the_repaired(void **state) {
+        const replacement killed = { repair_default, restart_with_quarantine },
+                          cut_off = { repair_default, restart_after_repair };
+        const uint64_t stride = SHORT_OR(3, 1);
+        uint64_t step = 1 + test_seed() % stride;
+        (void) state;
+        while (crash_before(&killed, step, TREE_KILL) && crash_before(&cut_off, step, TREE_LOSES_ALL))
+                step += stride;
+        assert_true(step > 20);
 }
 
 static void test_an_incomplete_set_is_refused(void **state) {
@@ -229,6 +290,7 @@ static void test_a_single_image_removes_the_catalog(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_crash_leaves_the_old_set_or_the_new),
+                cmocka_unit_test(test_a_crash_leaves_the_old_files_or_the_repaired),
                 cmocka_unit_test(test_an_installed_database_reopens_after_each_checkpoint),
                 cmocka_unit_test_setup_teardown(test_an_incomplete_set_is_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_single_image_removes_the_catalog, setup, teardown),

@@ -20,12 +20,14 @@ static unsigned reachable(slot_phase from, unsigned excluded) {
         return found & ~BIT(SLOT_NO_PHASE);
 }
 
-static void test_every_phase_but_failed_leads_to_running(void **state) {
+static void test_a_failed_database_runs_only_with_other_files(void **state) {
+        const unsigned replacements = BIT(SLOT_ON_REPAIRED) | BIT(SLOT_ON_SNAPSHOT);
         (void) state;
-        for (slot_phase p = SLOT_FORKING; p < SLOT_PURGING; p++)
+        for (slot_phase p = SLOT_FORKING; p < SLOT_PHASES; p++)
                 assert_true(reachable(p, 0) & BIT(SLOT_RUNNING));
-        assert_int_equal(reachable(SLOT_PURGING, 0), BIT(SLOT_FAILED));
-        assert_int_equal(reachable(SLOT_FAILED, 0), 0);
+        assert_int_equal(reachable(SLOT_HALTING, replacements), BIT(SLOT_FAILING) | BIT(SLOT_FAILED));
+        assert_int_equal(reachable(SLOT_FAILING, replacements), BIT(SLOT_FAILED));
+        assert_int_equal(reachable(SLOT_FAILED, replacements), 0);
         assert_int_equal(reachable(SLOT_FORKING, 0), BIT(SLOT_PHASES) - BIT(SLOT_WAITING));
 }
 
@@ -37,12 +39,13 @@ static void test_a_database_runs_only_after_it_was_opened(void **state) {
 
 static void test_a_database_is_closed_only_when_durable_or_replaced(void **state) {
         (void) state;
-        assert_false(reachable(SLOT_RUNNING, BIT(SLOT_ON_DURABLE) | BIT(SLOT_ON_SNAPSHOT)) & BIT(SLOT_WAITING));
+        assert_false(reachable(SLOT_RUNNING, BIT(SLOT_ON_DURABLE) | BIT(SLOT_ON_SNAPSHOT) | BIT(SLOT_ON_REPAIRED)) &
+                     BIT(SLOT_WAITING));
 }
 
 int main(void) {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(test_every_phase_but_failed_leads_to_running),
+                cmocka_unit_test(test_a_failed_database_runs_only_with_other_files),
                 cmocka_unit_test(test_a_database_runs_only_after_it_was_opened),
                 cmocka_unit_test(test_a_database_is_closed_only_when_durable_or_replaced),
         };

@@ -1,0 +1,95 @@
+/* Describes damage and repairs, for consensus and for /status. */
+#include "repair/repair_parts.h"
+
+#include <stdlib.h>
+
+#include "base/cleanup.h"
+
+enum { LISTED_MAX = 20 };
+
+/* Each note is a RepairState of its own. A receiver merges them. */
+static rq_err describe_note(const repairs *r, const repair_note *note, rq_buf *out) {
+        const damaged_database *d = rq_table_get(&r->damaged_by_number, note->database);
+        Rq__RepairState state = RQ__REPAIR_STATE__INIT;
+        Rq__RepairedCopy copy = RQ__REPAIRED_COPY__INIT, *copies[] = { &copy };
+        copy.database = note->database;
+        copy.source = note->copy_source;
+        copy.index = note->copy_index;
+        state.unwritable = &copy.database;
+        state.n_unwritable = (d != NULL && d->is_unwritable) || registry_refuses(r->registry, note->database);
+        state.copies = copies;
+        state.n_copies = note->copy_source != 0;
+        const size_t size = rq__repair_state__get_packed_size(&state);
+        const rq_err e = rq_buf_reserve(out, size);
+        if (e >= 0 && size > 0)
+                out->size += rq__repair_state__pack(&state, out->data + out->size);
+        return e;
+}
+
+rq_err repairs_describe(const repairs *r, rq_buf *out) {
+        rq_err e = RQ_OK;
+        for (size_t i = 0; i < repair_notes_count(&r->notes) && e >= 0; i++)
+                e = describe_note(r, &repair_notes_of(&r->notes)[i], out);
+        return e;
+}
+
+static const char *state_of(const repairs *r, const repair_note *note) {
+        const damaged_database *d = rq_table_get(&r->damaged_by_number, note->database);
+        const attempt *a = &r->attempt;
+        if (d == NULL)
+                return note->repaired_us >= note->found_us ? "repaired" : "resolved";
+        if (a->database == d && a->stage >= ATTEMPT_HALTING && a->stage <= ATTEMPT_STAGED)
+                return "repairing";
+        return d->is_out ? "out_of_service" : "damaged";
+}
+
+static const char *unless_empty(const char *text) { return text[0] != '\0' ? text : NULL; }
+
+static json_t *note_json(const repairs *r, const repair_note *note) {
+        static const char *const causes[DAMAGE_KINDS] = {
+                [DAMAGE_STRUCTURE] = "index", [DAMAGE_PAGE] = "page", [DAMAGE_FILES] = "files",
+                [DAMAGE_DIVERGED] = "diverged",
+        };
+        const damaged_database *d = rq_table_get(&r->damaged_by_number, note->database);
+        /* A text that was cut inside a character is left out. */
+        json_t *o = json_pack("{s:I, s:s, s:s, s:s, s:o*, s:I, s:I, s:I, s:o*}", "id", (json_int_t) note->database,
+                              "name", note_name(r, note->database), "state", state_of(r, note), "cause",
+                              causes[note->cause], "detail", json_string(note->detail), "found_timestamp",
+                              (json_int_t) (note->found_us / 1000), "found", (json_int_t) note->found_count,
+                              "repaired", (json_int_t) note->repair_count, "problem",
+                              json_string(d != NULL ? unless_empty(d->problem) : NULL));
+        if (note->repair_count > 0)
+                (void) json_object_set_new(
+                        o, "last_repair",
+                        json_pack("{s:I, s:o*, s:I, s:b}", "timestamp", (json_int_t) (note->repaired_us / 1000),
+                                  "source", json_string(unless_empty(note->source_node)), "bytes",
+                                  (json_int_t) note->received_bytes, "confirmed", note->copy_source == 0));
+        return o;
+}
+
+/* Damaged ones first, and then the latest. */
+static int by_urgency(const void *a, const void *b) {
+        const repair_note *x = *(const repair_note *const *) a, *y = *(const repair_note *const *) b;
+        if (x->is_damaged != y->is_damaged)
+                return x->is_damaged ? -1 : 1;
+        return (x->found_us < y->found_us) - (x->found_us > y->found_us);
+}
+
+json_t *repairs_status(const repairs *r) {
+        const size_t count = repair_notes_count(&r->notes);
+        RQ_CLEANUP(rq_freep) const repair_note **order = calloc(count + 1, sizeof(const repair_note *));
+        json_int_t found = 0, repaired = 0;
+        if (order == NULL)
+                return NULL;
+        for (size_t i = 0; i < count; i++) {
+                order[i] = &repair_notes_of(&r->notes)[i];
+                found += order[i]->found_count;
+                repaired += order[i]->repair_count;
+        }
+        qsort(order, count, sizeof(const repair_note *), by_urgency);
+        json_t *databases = json_array();
+        for (size_t i = 0; i < count && i < LISTED_MAX; i++)
+                (void) json_array_append_new(databases, note_json(r, order[i]));
+        return json_pack("{s:I, s:I, s:I, s:o}", "damaged", (json_int_t) repairs_damaged_count(r), "found", found,
+                         "repaired", repaired, "databases", databases);
+}
