@@ -280,12 +280,20 @@ error_code http_answer_error(const http_answer *answer) {
         return answer->error;
 }
 
+static bool names_branch(rq_bytes path) {
+        static const char *const signs[] = { "db/branches/", "?branch=", "&branch=" };
+        for (size_t i = 0; i < sizeof signs / sizeof signs[0] && path.size > 0; i++)
+                if (memmem(path.data, path.size, signs[i], strlen(signs[i])) != NULL)
+                        return true;
+        return false;
+}
+
 /* Another node may do what this one refuses: it is stopping, drained, damaged or overloaded. A missing leader and a
  * pending upgrade usually concern the whole cluster, but a profile may list a node that is cut off or was removed. */
-static bool did_nothing(const http_client *client, const http_answer *answer) {
+static bool did_nothing(const http_client *client, const http_request *request, const http_answer *answer) {
         const error_code code = http_answer_error(answer);
-        if (answer->status == 410) /* each node has its own history */
-                return code == ERROR_GONE;
+        if (answer->status >= 400 && (code == ERROR_GONE || code == ERROR_DATABASE_DAMAGED))
+                return !names_branch(request->path); /* others have their own files and history, but not the branch */
         return answer->status == 503 && error_code_effect(code) == EFFECT_RETRY && code != ERROR_UPGRADE_PENDING &&
                (code != ERROR_NO_LEADER || client->hosts_are_implied);
 }
@@ -330,8 +338,8 @@ void http_send(http_client *client, const http_request *request, http_answer *an
         for (size_t tried = 1;; tried++) {
                 transfer t = { .client = client, .request = request, .answer = answer };
                 const rq_http_result code = send_once(client, &t);
-                if (code == RQ_HTTP_OK &&
-                    (!did_nothing(client, answer) || http_cancelled || tried >= hosts || !may_go_elsewhere(request)))
+                if (code == RQ_HTTP_OK && (!did_nothing(client, request, answer) || http_cancelled || tried >= hosts ||
+                                           !may_go_elsewhere(request)))
                         return;
                 if (code == RQ_HTTP_OK) {
                         http_answer_done(&refusal);

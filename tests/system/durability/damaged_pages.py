@@ -208,15 +208,34 @@ def the_scrub_reads_closed_databases_and_remembers_its_pass(c: cases.Case) -> No
     c.check(0 <= scrub_of(node)["age_seconds"] < 3600, "after a restart: %s" % scrub_of(node))
 
 
+def missing_checksums_wait_for_no_pass(c: cases.Case) -> None:
+    node = alone(c, "-scrub-interval", "0s", "-log-level", "info")
+    shop = filled(made(node, "shop"))
+    sums = os.path.join(os.path.dirname(file_of(shop)), "sums")
+    node.stop(LONG)
+    os.remove(sums)
+    node.start()
+    wait_for("the checksums", LONG, lambda: shop.values(GOOD) and "Added the missing page checksums" in node.log())
+    c.check("last_completed" not in scrub_of(node), "there was no pass")
+    restart_damaged(shop)
+    c.check(refusal(query(shop, BAD)) == DAMAGED, "later damage is found")
+
+
 # --- a cluster -----------------------------------------------------------------------------------------------------
 
 def lead(nodes: list[Node], node: Node) -> None:
     wait_for("the leadership", LONG, lambda: led(nodes) is node or Base(led(nodes)).ask("POST", "/leader", {"id": node.node_id}) is None)
 
 
+def rqsql(c: cases.Case, nodes: list[Node], database: str, *arguments: str) -> subprocess.CompletedProcess[str]:
+    command = [os.path.join(os.path.dirname(c.args.rqd), "rqsql"), "--host", nodes[0].own_url(), "--alternatives", nodes[1].address()]
+    return subprocess.run([*command, "--database", database, *arguments], capture_output=True, text=True, timeout=LONG, check=False,
+                          env={**os.environ, "RQSQL_PROFILE": ""})
+
+
 def clients_use_another_node(c: cases.Case) -> None:
     nodes = list(c.started(3))
-    names = ["weak", "linearizable", "hrana", "socket", "session", "transaction", "write", "backup", "shell"]
+    names = ["weak", "linearizable", "hrana", "socket", "session", "token", "stream", "transaction", "write", "backup", "shell"]
     paths = [file_of(filled(made(nodes[0], name))) for name in names]
     for name in names:
         Base(nodes[0], name).values(GOOD)
@@ -240,6 +259,13 @@ def clients_use_another_node(c: cases.Case) -> None:
     c.check(item in json.dumps(socket.ask({"type": "open_stream"}, {"type": "execute", "stmt": {"sql": read}})), "a WebSocket")
     socket.socket.close()
     c.check(first_value(Base(proxy, "session").ask("POST", "/db/request?session", [read])) == item, "a session")
+    b = Base(proxy, "token")
+    bodies = [b.ask("POST", "/db/request?session=" + b.json("POST", "/db/request?session", ["BEGIN", WRITE])["session"], [read]).body
+              for _ in range(2)]
+    c.check(item.encode() in bodies[1], "the second attempt of a session's transaction: %s" % bodies)
+    b = Base(proxy, "stream")
+    bodies = [b.pipeline(read, baton=json.loads(b.pipeline("BEGIN", GOOD.replace("7", "2000")).body)["baton"], close=True).body for _ in range(2)]
+    c.check(item.encode() in bodies[1], "the second attempt of a Hrana transaction: %s" % bodies)
     b = Base(proxy, "transaction")
     responses = [b.ask("POST", "/db/tx/" + b.json("POST", "/db/tx", [])["transaction"], [read]) for _ in range(2)]
     c.check(responses[0].status == 200 or refusal(responses[0]) == (503, "NOT_COMMITTED"), "a transaction: %r" % responses[0].body)
@@ -248,10 +274,7 @@ def clients_use_another_node(c: cases.Case) -> None:
     c.check(b.execute("UPDATE orders SET id = -id WHERE abs(id) = 7")["results"][0]["rows_affected"] == 1, "a write")
     c.check(b.values("SELECT min(id) FROM orders") == [-7], "it was applied once")
     c.check(item.encode() in Base(proxy, "backup").ask("GET", "/db/backup?fmt=sql").body, "a dump")
-    rqsql = os.path.join(os.path.dirname(c.args.rqd), "rqsql")
-    said = subprocess.run([rqsql, "--host", nodes[0].own_url(), "--alternatives", nodes[1].address(), "--database", "shell", read],
-                          capture_output=True, text=True, timeout=LONG, check=False, env={**os.environ, "RQSQL_PROFILE": ""})
-    c.check(item in said.stdout, "rqsql: %s" % said)
+    c.check(item in (said := rqsql(c, nodes, "shell", read)).stdout, "rqsql: %s" % said)
 
 
 def another_node_has_the_history(c: cases.Case) -> None:
@@ -278,10 +301,11 @@ def another_node_has_the_history(c: cases.Case) -> None:
     c.check(response.status == 201 and Base(proxy, "copy").values(count) == [1], "a past fork: %r" % response.body)
     c.check(b.json("POST", "/db/undo?from=%d" % index)["results"][0]["rows_affected"] == 1, "an undo")
     c.check(query(b, count, "as_of=-1000h").status == 410, "a state that no node has")
+    c.check("1" in (said := rqsql(c, nodes, "shop", "--as-of", str(index), count)).stdout and said.returncode == 0, "rqsql: %s" % said)
 
 
 TESTS = [every_read_of_the_page_fails, a_write_stalls_only_its_database, a_write_stalls_only_the_default_database,
-         the_scrub_reads_closed_databases_and_remembers_its_pass, clients_use_another_node, another_node_has_the_history]
+         the_scrub_reads_closed_databases_and_remembers_its_pass, missing_checksums_wait_for_no_pass, clients_use_another_node, another_node_has_the_history]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
