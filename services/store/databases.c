@@ -25,8 +25,7 @@ static void on_output(void *arg, database *d, apply_output *out) {
                 store_tell_access(s, NULL); /* a switch applies at the gateway before its client gets the result */
         }
         stream_report_soon(s, true);
-        if (d == NULL || !registry_refuses(s->registry, d->options.number))
-                results_deliver(s->results, d != NULL ? d->options.number : DEFAULT_DATABASE, out);
+        results_deliver(s->results, d != NULL ? d->options.number : DEFAULT_DATABASE, out);
         if (out->shortage.group != 0)
                 s->shortage = out->shortage;
 }

@@ -420,6 +420,13 @@ static void begin_leaving(slot *s) {
 
 /* --- news ------------------------------------------------------------------------------------- */
 
+static void withhold_results(registry *r, apply_output *out) {
+        for (; out->count > 0; out->count--)
+                rq_closep(&out->results[out->count - 1].spill_fd);
+        if (r->skipped_index < out->state.index)
+                r->skipped_index = out->state.index;
+}
+
 /* Results leave before uses hear of them: a read's answer follows those of the writes that it saw
  * (docs/internals/log.md#lost-links). */
 static void take_news(slot *s) {
@@ -432,8 +439,8 @@ static void take_news(slot *s) {
                 next = RQ_TAKE(out->next, NULL);
                 replaced |= out->replaced;
                 s->db.state = out->state;
-                if (r->skipped_index < out->state.index && registry_refuses(r, s->entry.number))
-                        r->skipped_index = out->state.index;
+                if (registry_refuses(r, s->entry.number))
+                        withhold_results(r, out);
                 if (out->forks)
                         begin_fork(s, out);
                 out->shortage.database = s->entry.number;
