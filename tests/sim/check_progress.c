@@ -57,7 +57,7 @@ static bool healed(const world *w) {
         bool all = true;
         for (unsigned i = 0; i < w->node_count; i++)
                 all &= !usable(w, w->nodes[i]) || !store_differs(w, &w->nodes[i]->store.now);
-        return (all || w->checks.spread) && repairs_are_finished(w);
+        return (all || w->checks.spread || w->checks.has_sole_source) && repairs_are_finished(w);
 }
 
 static bool settled(const world *w) {

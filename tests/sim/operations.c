@@ -233,7 +233,7 @@ static bool begin_corruption(world *w) {
                 if (n->seen_role == RAFT_LEADER && *role_of(w, n) == ROLE_VOTER)
                         o->target = n;
         }
-        if (o->target == o->other || *role_of(w, o->target) != ROLE_VOTER)
+        if (o->target == o->other || *role_of(w, o->target) != ROLE_VOTER || faults_snapshot_is_due(w))
                 return false;
         o->target->store.now.corruption = o->target->store.checkpoint.corruption = 1 + w->now_us;
         o->until_us = w->now_us + world_random(w, REPAIR_US / w->tuning.pace);
@@ -244,6 +244,8 @@ static bool begin_corruption(world *w) {
 /* A majority repairs it by itself. Where there is none, the operator finds the wrong databases and rebuilds them. */
 static bool repair(world *w) {
         bool is_repaired = true;
+        if (w->checks.has_sole_source) /* no right copy is left */
+                return faults_stores_are_whole(w);
         for (unsigned i = 0; i < w->node_count; i++) {
                 sim_node *n = w->nodes[i];
                 const bool is_wrong = n->store.now.corruption != 0;
