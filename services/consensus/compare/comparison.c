@@ -378,6 +378,16 @@ static void go_on(run *p, const membership *m) {
         end_piece(p, m);
 }
 
+/* Whether this node would leave the database while a member is still checking its indexes. */
+static bool awaits_check(const run *p, const answers_of_piece *a) {
+        if (p->next.size > 0 && digest_cursor_database(rq_buf_bytes(&p->next)) == p->name.number)
+                return false;
+        for (size_t i = 0; i < a->count; i++)
+                if (!is_silent(p, a->v[i].id) && repair_report_is_checking(report_of(p, a->v[i].id), p->name.number))
+                        return true;
+        return false;
+}
+
 static uint64_t pause_us(const run *p) {
         return (uint64_t) PAUSE_US << (p->tries <= PAUSE_DOUBLED ? p->tries - 1 : PAUSE_DOUBLED);
 }
@@ -413,6 +423,11 @@ static void step_run(run *p) {
         }
         for (size_t i = 0; i < a.missing_count && !is_unread; i++)
                 pass_over(p, a.missing[i]);
+        if (awaits_check(p, &a)) { /* that member's store paces the repetitions */
+                p->tries = p->left_out_tries = 0;
+                ask(p, now_us);
+                return;
+        }
         note_damage(p, m, &a);
         if (p->hash != 0)
                 judge(p, divergence_outcomes(p->divergence), &a);

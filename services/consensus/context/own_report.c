@@ -54,4 +54,6 @@ void own_report_on_digest(node_context *node, const Rq__Digest *digest) {
         if (digest->damage[0] != '\0' || repair_report_state(&node->store.report, digest->database) == REPORT_RUNNING)
                 repair_report_set_cause(&node->store.report, digest->database, digest->database_name, digest->index,
                                         digest->damage);
+        if (digest->is_checking)
+                repair_report_set_checking(&node->store.report, digest->database);
 }

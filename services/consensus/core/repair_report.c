@@ -61,11 +61,21 @@ report_state repair_report_state(const repair_report *r, uint64_t database) {
 
 /* --- causes ----------------------------------------------------------------- */
 
-const report_cause *repair_report_cause(const repair_report *r, uint64_t database) {
+static const report_cause *find_cause(const repair_report *r, uint64_t database) {
         for (size_t i = 0; i < cause_count(r); i++)
                 if (causes_of(r)[i].database == database)
                         return &causes_of(r)[i];
         return NULL;
+}
+
+const report_cause *repair_report_cause(const repair_report *r, uint64_t database) {
+        const report_cause *found = find_cause(r, database);
+        return found != NULL && found->text[0] != '\0' ? found : NULL;
+}
+
+bool repair_report_is_checking(const repair_report *r, uint64_t database) {
+        const report_cause *found = find_cause(r, database);
+        return found != NULL && found->text[0] == '\0';
 }
 
 static void remove_cause(repair_report *r, size_t i) {
@@ -83,17 +93,25 @@ static rq_err append_cause(repair_report *r, uint64_t database, const char *name
         return rq_buf_append(&r->causes, &cause, sizeof cause);
 }
 
-void repair_report_set_cause(repair_report *r, uint64_t database, const char *name, raft_index index,
-                             const char *text) {
-        const report_cause *old = repair_report_cause(r, database);
-        if (old != NULL)
-                remove_cause(r, (size_t) (old - causes_of(r)));
-        if (text[0] == '\0')
-                return;
+static void add_cause(repair_report *r, uint64_t database, const char *name, raft_index index, const char *text) {
         if (cause_count(r) == REPORT_CAUSES_MAX)
                 remove_cause(r, 0);
         if (append_cause(r, database, name, index, rq_bytes_text(text)) >= 0)
                 note_change(r);
+}
+
+void repair_report_set_cause(repair_report *r, uint64_t database, const char *name, raft_index index,
+                             const char *text) {
+        const report_cause *old = find_cause(r, database);
+        if (old != NULL)
+                remove_cause(r, (size_t) (old - causes_of(r)));
+        if (text[0] != '\0')
+                add_cause(r, database, name, index, text);
+}
+
+void repair_report_set_checking(repair_report *r, uint64_t database) {
+        if (find_cause(r, database) == NULL)
+                add_cause(r, database, "", 0, "");
 }
 
 void repair_report_clear_causes(repair_report *r) {

@@ -34,7 +34,7 @@ typedef struct report_database {
 typedef struct report_cause {
         uint64_t database;
         raft_index index; /* of the digest that found the damage; 0: the database is stopped */
-        char text[REPORT_CAUSE_TEXT_MAX + 1];
+        char text[REPORT_CAUSE_TEXT_MAX + 1];   /* empty: the store is still looking for damage */
         char name[DATABASE_NAME_BYTES_MAX + 1]; /* of the database; not sent to other members */
 } report_cause;
 
@@ -55,6 +55,7 @@ void repair_report_set_databases(repair_report *r, rq_buf *take_databases);
 /* Replaces the database's cause. An empty text only removes it. Without memory, the cause is lost. */
 void repair_report_set_cause(repair_report *r, uint64_t database, const char *name, raft_index index,
                              const char *text);
+void repair_report_set_checking(repair_report *r, uint64_t database); /* until its next cause is set */
 void repair_report_clear_causes(repair_report *r);
 
 /* The results are borrowed until the report changes. NULL: there is none. */
@@ -62,6 +63,7 @@ const report_database *repair_report_find(const repair_report *r, uint64_t datab
 const report_database *repair_report_next_copy(const repair_report *r, uint64_t from_database);
 const report_cause *repair_report_cause(const repair_report *r, uint64_t database);
 report_state repair_report_state(const repair_report *r, uint64_t database);
+bool repair_report_is_checking(const repair_report *r, uint64_t database);
 
 /* Appends to out. Errors: RQ_ENOMEM. */
 rq_err repair_report_encode(const repair_report *r, rq_buf *out);

@@ -69,11 +69,11 @@ static void begin_check(digester *d, const digest_entry *entry) {
 
 /* The check of a large database takes longer than consensus waits for a piece. The comparison therefore stays at this
  * database, with empty pieces, until the check has ended. */
-static void await_check(digester *d, content_piece *last) {
+static void await_check(digester *d, digest_result *last) {
         if (full_check_wait(d->check, CHECK_WAIT_US))
                 d->check = full_check_free(d->check);
         else
-                (void) content_piece_postpone_end(last);
+                last->is_checking = content_piece_postpone_end(&last->piece) >= 0;
 }
 
 static void digest(digester *d, digest_result *ret_result) {
@@ -106,7 +106,7 @@ static void digest(digester *d, digest_result *ret_result) {
         ret_result->took_us = rq_clock_mono_us() - began_us;
         ret_result->cpu_us = cpu_us() - cpu_began_us;
         if (d->check != NULL && ret_result->tag != 0 && ret_result->piece.end)
-                await_check(d, &ret_result->piece);
+                await_check(d, ret_result);
         note_damage(d, ret_result);
 }
 

@@ -22,6 +22,7 @@ typedef struct digest_result {
         uint64_t cpu_us, took_us; /* CPU time of the thread; time in all */
         content_piece piece;      /* hash 0: it failed */
         char damage[DAMAGE_TEXT_BYTES]; /* that is certain by now; "": none */
+        bool is_checking;         /* see Digest.is_checking */
 } digest_result;
 
 /* wake: signalled when a result is there. Errors: RQ_ENOMEM. */

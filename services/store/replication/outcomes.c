@@ -31,6 +31,7 @@ void store_digested(store *s, digest_result *result) {
         body.first = (char *) (uintptr_t) piece->first;
         body.tag = result->tag;
         body.damage = result->damage;
+        body.is_checking = result->is_checking;
         body.bytes = piece->bytes;
         if (result->tag != 0)
                 body.table = (char *) (uintptr_t) piece->table;

@@ -49,7 +49,11 @@ static void test_the_version_follows_the_content(void **state) {
         assert_int_equal(repair_report_version(&report), 1);
         repair_report_set_cause(&report, 7, "", 3, "index");
         assert_true(repair_report_version(&report) > 1);
-        repair_report_set_cause(&report, 7, "", 4, "");
+        repair_report_set_checking(&report, 8);
+        assert_true(repair_report_is_checking(&report, 8) && !repair_report_is_checking(&report, 7));
+        assert_null(repair_report_cause(&report, 8));
+        repair_report_set_cause(&report, 8, "", 4, "");
+        repair_report_set_cause(&report, 7, "", 5, "");
         assert_int_equal(repair_report_version(&report), 0);
         repair_report_done(&report);
 }
