@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/cleanup.h"
 
@@ -95,12 +96,21 @@ static rq_err scan_range(scanner *s, uint64_t end) {
         return r;
 }
 
-/* Closing a second descriptor releases no lock, since ours belongs to the first one (hazard 15). */
+/* Closing a second descriptor releases no lock, since ours belongs to the first one (hazard 15). -1 also if the name
+ * is another file's by now. */
+static int open_direct(const live_files *l, int folder_fd) {
+        RQ_CLEANUP(rq_closep) int fd = l->io->open(l->io->context, folder_fd, DATABASE_FILE_NAME, O_RDONLY | O_DIRECT);
+        struct stat named, ours;
+        const bool is_ours = fd >= 0 && fstat(fd, &named) == 0 && fstat(l->database_fd, &ours) == 0 &&
+                             named.st_dev == ours.st_dev && named.st_ino == ours.st_ino;
+        return is_ours ? RQ_TAKE(fd, -1) : -1;
+}
+
 rq_err page_scan_run(page_scan *scan, const live_files *l, int folder_fd, uint32_t count) {
         const page_scan before = *scan;
         RQ_CLEANUP(scanner_done) scanner s = {
                 .scan = scan, .files = l, .buffer = aligned_alloc(ALIGN_BYTES, BATCH_BYTES + 2 * ALIGN_BYTES),
-                .direct_fd = l->io->open(l->io->context, folder_fd, DATABASE_FILE_NAME, O_RDONLY | O_DIRECT),
+                .direct_fd = open_direct(l, folder_fd),
         };
         rq_err r = s.buffer == NULL ? RQ_ENOMEM : scan_range(&s, (uint64_t) scan->next + count);
         if (r == RQ_ECORRUPT) {

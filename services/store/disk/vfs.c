@@ -200,7 +200,7 @@ static rq_err read_in_page(const vfs_file *file, const page_place *at, size_t sk
         const uint32_t page_size = file->vfs->files.page_size;
         if (size == page_size && skipped == 0)
                 return read_lending_cpu(file, at, data);
-        if (skipped + size > page_size) /* a damaged header has given SQLite another page size */
+        if (skipped + size > page_size)
                 return RQ_EINVAL;
         RQ_CLEANUP(rq_freep) uint8_t *whole = malloc(page_size);
         const rq_err r = whole == NULL ? RQ_ENOMEM : read_lending_cpu(file, at, whole);
@@ -221,15 +221,12 @@ static rq_err read_plain(const vfs_file *file, void *data, size_t size, uint64_t
                        : RQ_EAGAIN;
 }
 
-/* A connection reads the header before it has a lock or a pin, but uses nothing of it that page 1 doesn't confirm. */
 static rq_err read_database(const vfs_file *file, uint8_t *data, size_t size, uint64_t offset, size_t *ret_size) {
         const live_files *files = &file->vfs->files;
         const pin *p = pin_of(file);
         const page_place at = live_files_place(files, (uint32_t) (offset / files->page_size) + 1, 0);
         *ret_size = p != NULL && at.page > p->state.pages ? 0 : size;
-        const rq_err r = p == NULL && file->lock == SQLITE_LOCK_NONE
-                                 ? read_plain(file, data, size, offset, ret_size)
-                                 : read_in_page(file, &at, (size_t) (offset - at.offset), data, size);
+        const rq_err r = read_in_page(file, &at, (size_t) (offset - at.offset), data, size);
         if (r >= 0)
                 show_wal_mode(data, *ret_size, offset);
         return r;

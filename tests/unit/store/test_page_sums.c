@@ -141,6 +141,7 @@ static void test_a_lost_write_is_damage(void **state) {
 
 static void test_a_damaged_first_page_is_never_confirmed(void **state) {
         place *p = *state;
+        sqlite3 *reader;
         fill(p);
         place_close(p);
         flip_page(p, 1);
@@ -151,8 +152,23 @@ static void test_a_damaged_first_page_is_never_confirmed(void **state) {
         flip_page(p, 1);
         assert_int_equal(files_checkpoint(p->files, &p->at, true), RQ_ECORRUPT);
         assert_damage(p, 1);
+        (void) damage_was_met(true);
+        assert_true(files_open_reader(p->files, &reader) < 0);
+        assert_true(damage_was_met(true));
         flip_page(p, 1);
         checkpoint_now(p);
+}
+
+static void test_a_damaged_schema_refuses_the_open(void **state) {
+        place *p = *state;
+        char text[3 * PAGE];
+        place_open(p);
+        (void) snprintf(text, sizeof text, "CREATE TABLE t(c%0*d)", 2 * PAGE, 0); /* it overflows into page 3 */
+        entry(p, text);
+        place_close(p);
+        flip_page(p, 3);
+        assert_int_equal(place_try_open(p), RQ_ECORRUPT);
+        assert_non_null(memmem(p->problem.data, p->problem.size, "page 3 ", 7));
 }
 
 /* The log still has the entries, so a start drops the WAL. */
@@ -474,6 +490,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_every_path_reports_a_damaged_page, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_lost_write_is_damage, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_damaged_first_page_is_never_confirmed, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_a_damaged_schema_refuses_the_open, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_damaged_frame_never_reaches_the_file, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_swap_replaces_a_database_whose_checkpoint_fails, setup,
                                                 teardown),

@@ -117,8 +117,13 @@ static void check_database(const place *store, uint64_t number, const sample *s)
         (void) snprintf(path, sizeof path, number == DEFAULT_DATABASE ? "%s" : "%s/" DATABASES_DIRECTORY "/%d",
                         store->folder, (int) number);
         RQ_CLEANUP(rq_closep) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        uint32_t next;
+        state_file staged;
+        assert_int_equal(state_file_read(&files_io_kernel, fd, &staged, &problem), RQ_OK);
+        assert_true(staged.sums.id != 0);
         assert_int_equal(files_open(fd, path, -1, &f, &at, &problem), RQ_OK);
         assert_int_equal(at.index, s->facts.id.index);
+        assert_int_equal(files_verify_pages(f, 1, UINT32_MAX, &next), RQ_OK);
         assert_int_equal(files_open_reader(f, &reader), RQ_OK);
         sqlite3_stmt *row;
         assert_int_equal(sqlite3_prepare_v2(reader, "SELECT v FROM t", -1, &row, NULL), SQLITE_OK);
