@@ -13,6 +13,7 @@
 
 #include "base/cleanup.h"
 #include "disk/catalog_file.h"
+#include "disk/repaired_files.h"
 #include "disk/repairs_file.h"
 #include "disk/state_file.h"
 #include "disk/stopped_pages.h"
@@ -77,6 +78,12 @@ static void print_name(const survey *s, uint64_t number) {
 static void survey_database(survey *s, uint64_t number) {
         RQ_CLEANUP(rq_closep) int fd = open_database(s->store_fd, number);
         stopped_pages found = {0};
+        if (fd >= 0 && repaired_files_are_placeholder(fd)) {
+                (void) printf("damaged ");
+                print_name(s, number);
+                (void) printf(" is damaged: its files are quarantined in store/aside\n");
+                return;
+        }
         const rq_err r = fd < 0 ? rq_err_from_errno(errno) : stopped_pages_verify(fd, &found);
         if (r == RQ_ENOENT && faccessat(fd, STATE_FILE_NAME, F_OK, 0) < 0) /* it was never opened */
                 return;
@@ -176,6 +183,11 @@ static rq_err accept_database(int store_fd, const char *name) {
         rq_err r = find_database(store_fd, name, &number, &fd);
         if (r < 0)
                 return r;
+        if (repaired_files_are_placeholder(fd)) {
+                (void) fprintf(stderr, "rqd accept-damage: the database \"%s\" could not be opened, and its files are "
+                               "in store/aside. See \"Salvaging a database\" in the troubleshooting guide\n", name);
+                return RQ_ENOENT;
+        }
         r = stopped_pages_verify(fd, &found);
         if (r >= 0)
                 r = stopped_pages_accept(fd);

@@ -70,6 +70,15 @@ def doctor_names_the_database_and_its_pages(c):
     found = findings(c, node)
     c.check(len(found) == 1 and found[0].endswith("in 2 databases match their checksums"), str(found))
 
+    with (directories["default"] / "db.sqlite").open("r+b") as file:
+        file.write(b"no header")
+    node.start()
+    node.wait_ready(LONG)
+    node.stop()
+    c.check("quarantined" in findings(c, node)[0], "the empty database in its place doesn't pass for the damaged one")
+    done = rqd(c, "accept-damage", node.data_dir)
+    c.check(done.returncode == 1 and "store/aside" in done.stderr, str(done))
+
 
 def the_manual_salvages_the_other_rows(c):
     manual = Path(cases.ROOT, "docs/troubleshooting.md").read_text().split("### Salvaging a database", 1)[1]
