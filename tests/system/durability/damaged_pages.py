@@ -208,6 +208,13 @@ def the_scrub_reads_closed_databases_and_remembers_its_pass(c: cases.Case) -> No
     c.check(0 <= scrub_of(node)["age_seconds"] < 3600, "after a restart: %s" % scrub_of(node))
 
 
+def the_scrub_finds_what_no_request_reads(c: cases.Case) -> None:
+    node = alone(c, "-scrub-interval", "1s")
+    restart_damaged(filled(made(node, "shop")))
+    wait_for("the log's message", LONG, lambda: any('"shop"' in line and "checksum" in line for line in node.log().splitlines()))
+    c.check(Base(node).ask("GET", "/readyz").status == 200, "the node stays ready")
+
+
 def missing_checksums_wait_for_no_pass(c: cases.Case) -> None:
     node = alone(c, "-scrub-interval", "0s", "-log-level", "info")
     shop = filled(made(node, "shop"))
@@ -305,7 +312,8 @@ def another_node_has_the_history(c: cases.Case) -> None:
 
 
 TESTS = [every_read_of_the_page_fails, a_write_stalls_only_its_database, a_write_stalls_only_the_default_database,
-         the_scrub_reads_closed_databases_and_remembers_its_pass, missing_checksums_wait_for_no_pass, clients_use_another_node, another_node_has_the_history]
+         the_scrub_reads_closed_databases_and_remembers_its_pass, the_scrub_finds_what_no_request_reads, missing_checksums_wait_for_no_pass,
+         clients_use_another_node, another_node_has_the_history]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
