@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "disk/aside.h"
@@ -24,6 +25,12 @@ enum {
         PAUSE_MAX_US      = 300 * 1000 * 1000,
         PAUSE_PER_WORK    = 20, /* a failed attempt may have read the whole database */
 };
+
+#define HAS_DIVERGED_AGAIN                                                                                             \
+        "it has diverged again within 7 days of a repair. Look for the cause (memory, disk, another build), and then " \
+        "delete aside/ in its directory"
+#define AWAITS_SNAPSHOT "it waits for a snapshot from the leader"
+#define IS_ALONE        "no other node has a copy. Restore a backup, salvage it, or drop and purge the database"
 
 static uint64_t routed(const repairs *r) { return router_catalog(r->options.router)->index; }
 
@@ -83,12 +90,14 @@ static void give_up(repairs *r) {
         const attempt *a = &r->attempt;
         damaged_database *d = a->database;
         const uint64_t now_us = rq_clock_mono_us(), doubled_us = d->pause_us * 2;
+        const uint32_t crc = rq_crc32c(0, a->problem, strlen(a->problem));
+        /* A first failure is usual right after a start, and the next attempt follows soon. */
+        if (d->pause_us != 0 && RQ_TAKE(d->logged_crc, crc) != crc)
+                rq_log_warning("Cannot repair the database \"%s\" yet: %s", note_name(r, d->number), a->problem);
         d->pause_us = doubled_us < PAUSE_MIN_US ? PAUSE_MIN_US : doubled_us < PAUSE_MAX_US ? doubled_us : PAUSE_MAX_US;
         d->due_us = now_us + d->pause_us;
         if (a->stage == ATTEMPT_RECHECKING)
                 d->due_us += PAUSE_PER_WORK * (now_us - a->heard_us);
-        if (strcmp(d->problem, a->problem) != 0)
-                rq_log_warning("Cannot repair the database \"%s\" yet: %s", note_name(r, d->number), a->problem);
         memcpy(d->problem, a->problem, sizeof d->problem);
         attempt_cancel(r);
         rq_wake_signal(&r->wake);
@@ -152,16 +161,16 @@ void attempt_begin(repairs *r, damaged_database *d) {
         const bool has_directory = repairs_open_directory(r, d->number, false, &a->folder_fd) >= 0;
         /* Another copy didn't help, so the cause is in this node. */
         d->is_out = note_of(r, d->number)->cause == DAMAGE_DIVERGED && has_directory && aside_has_marked(a->folder_fd);
+        const bool asks = !d->is_out && !repairs_need_snapshot(r, d);
         (void) snprintf(a->problem, sizeof a->problem, "%s",
-                        d->is_out ? "it has diverged again within 7 days of a repair. Look for the cause (memory, "
-                                    "disk, another build), and then delete aside/ in its directory"
+                        d->is_out               ? HAS_DIVERGED_AGAIN
+                        : !asks                 ? AWAITS_SNAPSHOT
                         : r->peers->members > 0 ? "no other node with a copy is reachable"
-                                                : "there is no other node with a copy. Restore a backup, salvage "
-                                                  "it, or drop and purge the database");
-        if (d->is_out)
-                give_up(r);
-        else
+                                                : IS_ALONE);
+        if (asks)
                 ask_next_member(r);
+        else
+                give_up(r);
 }
 
 /* --- responses -------------------------------------------------------------------------------- */
@@ -171,7 +180,7 @@ static void on_ready(repairs *r, uint64_t bytes) {
         const uint64_t needed = bytes + FREE_ROOM_LOG_BYTES;
         a->database->has_source = true;
         if (!r->options.replaces_one(r->options.arg)) {
-                (void) snprintf(a->problem, sizeof a->problem, "it waits for a snapshot from the leader");
+                (void) snprintf(a->problem, sizeof a->problem, AWAITS_SNAPSHOT);
                 give_up(r);
         } else if (free_room(r->folder_fd) < needed) {
                 (void) snprintf(a->problem, sizeof a->problem, "its copy needs %" PRIu64 " MiB of free disk space",

@@ -155,7 +155,7 @@ void repairs_note_snapshot(repairs *r) {
                 note->received_bytes = 0;
                 notes_close(r, d, true);
         }
-        r->wants_snapshot = false;
+        r->wants_snapshot = r->is_stuck = false;
         if (r->notes.size > 0)
                 (void) notes_save(r);
 }

@@ -26,6 +26,7 @@ typedef struct damaged_database {
         bool has_source;           /* another member's copy has passed its check */
         bool is_out;               /* it has diverged again, and is not repaired */
         char problem[REPAIR_PROBLEM_BYTES]; /* why the last attempt failed */
+        uint32_t logged_crc;                /* of the last problem in the log */
 } damaged_database;
 
 typedef enum attempt_stage {
@@ -92,7 +93,7 @@ struct repairs {
         size_t expiry_position; /* in notes */
         rq_list damaged;       /* damaged_database, in the order of their attempts */
         rq_table damaged_by_number;
-        bool wants_snapshot;
+        bool wants_snapshot, is_stuck;
 
         attempt attempt;
         donation donations[DONATIONS_MAX];
@@ -100,6 +101,7 @@ struct repairs {
 
 /* repairs.c */
 void repairs_send(const repairs *r, uint64_t peer, const Rq__RepairMessage *message);
+bool repairs_need_snapshot(const repairs *r, const damaged_database *d);
 /* The database's own directory. Errors: those of directory_make(). */
 rq_err repairs_open_directory(const repairs *r, uint64_t number, bool makes, int *ret_fd);
 

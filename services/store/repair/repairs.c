@@ -14,12 +14,17 @@
 
 enum {
         EXPIRIES_PER_TICK   = 32,
+        STUCK_PAUSE_US      = 8 * 1000 * 1000,   /* after the third failure */
         QUARANTINE_DELAY_US = 600 * 1000 * 1000, /* from the commit of a repair to the opening that finishes it */
 };
 
+/* NULL: the node is the list's head. */
+static damaged_database *damaged_at(const repairs *r, rq_list *node) {
+        return node != &r->damaged ? RQ_LIST_ENTRY(node, damaged_database, node) : NULL;
+}
+
 #define EACH_DAMAGED(r, d)                                                                                             \
-        for (rq_list *at_ = (r)->damaged.next; at_ != &(r)->damaged; at_ = at_->next)                                  \
-                for (damaged_database *(d) = RQ_LIST_ENTRY(at_, damaged_database, node); (d) != NULL; (d) = NULL)
+        for (damaged_database *(d) = damaged_at(r, (r)->damaged.next); (d) != NULL; (d) = damaged_at(r, (d)->node.next))
 
 void repairs_send(const repairs *r, uint64_t peer, const Rq__RepairMessage *message) {
         RQ_CLEANUP(rq_freep) uint8_t *packed = malloc(rq__repair_message__get_packed_size(message));
@@ -45,6 +50,7 @@ rq_err repairs_open_directory(const repairs *r, uint64_t number, bool makes, int
 
 size_t repairs_damaged_count(const repairs *r) { return r->damaged_by_number.count; }
 bool repairs_want_snapshot(const repairs *r) { return r->wants_snapshot; }
+bool repairs_are_stuck(const repairs *r) { return r->is_stuck; }
 
 const char *repairs_damage_of(const repairs *r, uint64_t number) {
         const repair_note *note = note_of(r, number);
@@ -59,9 +65,13 @@ void repairs_visit_damaged(const repairs *r, void (*visit)(void *arg, uint64_t n
 /* --- until a database is repaired ------------------------------------------------------------- */
 
 /* SQL can break an index on all nodes alike. That is no reason for a snapshot, unless another copy passes. */
+bool repairs_need_snapshot(const repairs *r, const damaged_database *d) {
+        return !r->options.replaces_one(r->options.arg) && (r->peers == NULL || r->peers->members > 0) &&
+               (d->has_source || note_of(r, d->number)->cause > DAMAGE_STRUCTURE);
+}
+
 static void survey(repairs *r) {
-        const bool replaces_one = r->options.replaces_one(r->options.arg);
-        bool wants_snapshot = false, has_changed = false;
+        bool wants_snapshot = false, is_any_stuck = false, has_changed = false;
         EACH_DAMAGED(r, d) {
                 const catalog_entry *entry = registry_entry(r->registry, d->number);
                 if (entry == NULL)
@@ -70,13 +80,16 @@ static void survey(repairs *r) {
                            is_unwritable = is_stuck || registry_is_halted(r->registry, d->number) ||
                                            registry_refuses(r->registry, d->number);
                 has_changed |= RQ_TAKE(d->is_unwritable, is_unwritable) != is_unwritable;
-                wants_snapshot |= !replaces_one && (d->has_source || note_of(r, d->number)->cause > DAMAGE_STRUCTURE);
+                wants_snapshot |= repairs_need_snapshot(r, d);
+                is_any_stuck |= d->is_out || (d->has_source && d->pause_us >= STUCK_PAUSE_US);
                 /* Its queue would stop the stream for all databases. */
                 if (is_stuck && router_is_active(r->options.router) &&
                     registry_queued_bytes(r->registry, d->number) > REGISTRY_BLOCKED_BYTES_MAX)
                         (void) registry_halt(r->registry, d->number);
         }
-        if (RQ_TAKE(r->wants_snapshot, wants_snapshot) != wants_snapshot || has_changed)
+        has_changed |= RQ_TAKE(r->wants_snapshot, wants_snapshot) != wants_snapshot;
+        has_changed |= RQ_TAKE(r->is_stuck, is_any_stuck) != is_any_stuck;
+        if (has_changed)
                 r->options.on_change(r->options.arg);
 }
 

@@ -20,7 +20,7 @@ typedef struct repairs_options {
         const char *(*objection)(void *arg);
         /* Whether one database can be replaced by itself. Otherwise a repair is a snapshot of all. */
         bool (*replaces_one)(void *arg);
-        /* The results of repairs_want_snapshot() or repairs_describe() have changed. */
+        /* What consensus must know has changed. */
         void (*on_change)(void *arg);
         void *arg;
 } repairs_options;
@@ -49,6 +49,8 @@ size_t repairs_damaged_count(const repairs *r);
 const char *repairs_damage_of(const repairs *r, uint64_t number);
 void repairs_visit_damaged(const repairs *r, void (*visit)(void *arg, uint64_t number), void *arg);
 bool repairs_want_snapshot(const repairs *r);
+/* Whether this store cannot take a good copy that another has. It can send no snapshot, so it should not lead. */
+bool repairs_are_stuck(const repairs *r);
 /* Appends a RepairState, without withdraws_marks. Errors: RQ_ENOMEM. */
 rq_err repairs_describe(const repairs *r, rq_buf *out);
 /* The member `repairs` of /status. NULL: out of memory. */

@@ -168,7 +168,7 @@ static void tell_applied(void *arg) {
                 .state = &s->db->state, .checkpoint_index = router_floor_index(s->router), .shortage = &s->shortage,
                 .forgotten_us = store_forgotten_us(s), .clock = &clock, .profile = &s->profile,
                 .purged_index = router_catalog(s->router)->purged_index,
-                .wants_snapshot = repairs_want_snapshot(s->repairs),
+                .wants_snapshot = repairs_want_snapshot(s->repairs), .repair_is_stuck = repairs_are_stuck(s->repairs),
                 .silent = RQ_TAKE(s->silent, (silent_load) {0}),
         };
         s->tell_pending = false;

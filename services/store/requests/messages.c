@@ -142,7 +142,7 @@ void send_applied(ipc_link *link, const applied_report *report, const database_m
         message.outcome_hash = state->outcome_hash;
         message.disk_full = report->disk_full;
         message.damaged = report->wants_snapshot;
-        message.blocked = report->routed != NULL && report->routed->blocked_count > 0;
+        message.blocked = report->repair_is_stuck || (report->routed != NULL && report->routed->blocked_count > 0);
         message.silent_group = report->silent.group;
         message.silent_database = report->silent.database;
         message.silent_cause = report->silent.cause;

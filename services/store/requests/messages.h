@@ -38,7 +38,7 @@ typedef struct applied_report {
         const store_state *state;       /* of the default database */
         uint64_t checkpoint_index, forgotten_us, purged_index;
         const steady_clock *clock;
-        bool disk_full, wants_snapshot;
+        bool disk_full, wants_snapshot, repair_is_stuck;
         const load_shortage *shortage;
         silent_load silent;
         const execution_profile *profile;

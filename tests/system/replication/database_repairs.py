@@ -233,7 +233,8 @@ def a_single_node_keeps_its_neighbors_without_the_default_database(c):
 def a_damaged_source_is_passed_over(c):
     """Until the healthy node returns, both others serve their intact pages."""
     cluster = c.tenants(["shop"])
-    wanted = [summary(node, "shop") for node in cluster][0]
+    c.equal(cluster, "shop")
+    wanted = summary(cluster[0], "shop")
     paths = [directory(node, "shop") for node in cluster]
     cluster.stop()
     flip(paths[0], "t")
@@ -311,6 +312,9 @@ def a_second_divergence_stops_only_that_database(c):
             Base(leader, name).execute("INSERT INTO who VALUES(1)", "DELETE FROM who WHERE fragile('not %s')" % victim.mark)
             c.check(await_state(victim, name, state, count)["cause"] == "diverged", "the cause")
             wait_for("the copy to be confirmed", LONG, lambda name=name: repairs(victim)[name]["last_repair"]["confirmed"], 0.2)
+        Base(leader).ask("POST", "/leader", {"id": victim.node_id})
+        time.sleep(2)
+        wait_for("a node that can send snapshots to lead", LONG, lambda: led(cluster) is not victim, 0.2)
         for restarts in range(2):
             c.check(refusal(read(victim, "shop")) == DAMAGED, "the diverged database is refused")
             c.check(refusal(Base(victim, "shop").ask("POST", "/db/execute", ["DELETE FROM t"])) == DAMAGED, "and so are its writes")
@@ -353,7 +357,8 @@ def a_lone_default_database_gets_a_snapshot(c):
         victim.stop()
         flip(path)
         victim.start()
-        lead(cluster, victim if is_leader else cluster[2])
+        victim.wait_ready(LONG)
+        Base(led(cluster)).ask("POST", "/leader?wait=true", {"id": (victim if is_leader else cluster[2]).node_id})
         c.check(summary(victim, "default") == wanted, "all rows are back")
         c.check(await_state(victim, "default", "repaired")["cause"] == "page", "the status")
 
