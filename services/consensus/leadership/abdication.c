@@ -16,6 +16,7 @@ struct abdication {
         struct storage *storage;
 
         uint64_t offered_us;          /* when this node, an unfit leader, offered its role last; 0: never */
+        bool has_begun;               /* that offer: a new leader cannot make one at once */
         bool was_taken;               /* another node has led since */
         bool is_told;                 /* the log says that it is offered */
 };
@@ -34,13 +35,16 @@ static void step(void *arg) {
         if (why == NULL || node_is_stopping(a->node) || raft_role_of(r) != RAFT_LEADER || raft_transfer_is_under_way(r))
                 return;
         const uint64_t now_us = rq_clock_mono_us();
-        const uint64_t pause_us = urgent == NULL ? OFFER_RARE_US : a->was_taken ? OFFER_US : OFFER_AGAIN_US;
+        const uint64_t pause_us = urgent == NULL && a->has_begun ? OFFER_RARE_US
+                                  : a->was_taken                 ? OFFER_US
+                                                                 : OFFER_AGAIN_US;
         if (a->offered_us != 0 && now_us < a->offered_us + pause_us)
                 return;
         const bool begun = driver_transfer(a->node->driver, priority_successor(a->priority)) >= 0;
         if (begun && !a->is_told)
                 rq_log_notice("%s: offering leadership to another node", why);
         a->is_told |= begun;
+        a->has_begun = begun;
         a->offered_us = now_us;
         a->was_taken = false;
 }
