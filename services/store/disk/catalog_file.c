@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -10,6 +11,7 @@
 
 #include "base/cleanup.h"
 #include "disk/state_file.h"
+#include "folder/aside.h"
 #include "log/log.h"
 
 #define TOMBSTONE_SUFFIX ".purged-" /* followed by an index */
@@ -174,6 +176,22 @@ static bool is_orphan(const char *name, const database_catalog *durable) {
                (parsed.kind == NAME_UNFINISHED || catalog_find(durable, parsed.number) == NULL);
 }
 
+/* A quarantine of all databases has a copy of each. */
+static rq_err remove_quarantined(int databases_fd, uint64_t number) {
+        DIR *listing = open_listing(databases_fd, "../" RQ_ASIDE_NAME);
+        rq_err r = RQ_OK;
+        if (listing == NULL)
+                return RQ_OK;
+        for (const char *place; r >= 0 && (place = next_name(listing)) != NULL;) {
+                char path[NAME_MAX + 2 * DATABASE_DIRECTORY_BYTES];
+                (void) snprintf(path, sizeof path, "%s/" DATABASES_DIRECTORY "/%" PRIu64, place, number);
+                if (faccessat(dirfd(listing), path, F_OK, 0) == 0)
+                        r = directory_remove(dirfd(listing), path);
+        }
+        (void) closedir(listing);
+        return r;
+}
+
 void database_directories_sweep(int databases_fd, const database_catalog *durable) {
         DIR *listing = open_listing(databases_fd, ".");
         if (listing == NULL) {
@@ -183,7 +201,10 @@ void database_directories_sweep(int databases_fd, const database_catalog *durabl
         for (const char *name; (name = next_name(listing)) != NULL;) {
                 if (!is_orphan(name, durable))
                         continue;
-                const rq_err r = directory_remove(databases_fd, name);
+                const uint64_t number = parse_name(name).number;
+                rq_err r = catalog_find(durable, number) == NULL ? remove_quarantined(databases_fd, number) : RQ_OK;
+                if (r >= 0)
+                        r = directory_remove(databases_fd, name);
                 if (r < 0)
                         (void) rq_log_error(r, "Cannot delete the unused " DATABASES_DIRECTORY "/%s", name);
                 else

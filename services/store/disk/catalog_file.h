@@ -36,7 +36,8 @@ rq_err database_directory_next_fork(int databases_fd, const database_catalog *c,
 bool database_directory_position(int databases_fd, uint64_t number, store_state *ret_position);
 /* Raises the position to that of the furthest *state* among the directories. One that cannot be read is passed over. */
 void database_directories_raise(int databases_fd, store_state *position);
-/* Deletes the directories that belong to no database of the durable catalog, up to its index. Errors are logged. */
+/* Deletes the directories that belong to no database of the durable catalog, up to its index, and their
+ * quarantined copies. Errors are logged. */
 void database_directories_sweep(int databases_fd, const database_catalog *durable);
 
 /* Turns the directories up to `index` into empty tombstones, except those whose numbers are keys of `kept`. That needs

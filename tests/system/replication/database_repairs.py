@@ -91,7 +91,7 @@ def lead(nodes, node):
 
 def files_with(node, text):
     found = []
-    for path in pathlib.Path(store_path(node)).rglob("*"):
+    for path in [pathlib.Path(parent, name) for parent, _, names in os.walk(store_path(node)) for name in names]:
         with contextlib.suppress(OSError):
             found += [str(path)] if text.encode() in path.read_bytes() else []
     return found
@@ -346,6 +346,20 @@ def an_erasure_reaches_the_quarantine(c):
     c.equal(cluster, "shop")
 
 
+def a_purge_reaches_a_quarantine_of_all_databases(c):
+    cluster = c.tenants(["default", "shop", "neighbor"])
+    victim = cluster.followers()[0]
+    summary(victim, "neighbor")
+    summary(victim, "shop")
+    damage(victim, "default", lambda path: (path / "state").write_bytes(b"rotten"))
+    c.equal(cluster, "shop")
+    c.need(any("aside" in path for path in files_with(victim, "secret-of-shop")), "all databases were quarantined")
+    Base(victim).json("DELETE", "/databases/shop")
+    Base(victim).json("POST", "/databases/shop/purge")
+    wait_for("the purge", LONG, lambda: not files_with(victim, "secret-of-shop"), 0.3)
+    c.check(any("aside" in path for path in files_with(victim, "secret-of-neighbor")), "the neighbor's copy is kept")
+
+
 def a_lone_default_database_gets_a_snapshot(c):
     """Without a catalog, that is the same."""
     cluster = c.tenants(["default"])
@@ -372,4 +386,4 @@ if __name__ == "__main__":
                          the_default_database_is_repaired_by_itself, a_single_node_keeps_its_neighbors_without_the_default_database,
                          a_damaged_source_is_passed_over, a_large_repair_outlasts_kills,
                          repairs_during_forks_and_purges, a_second_divergence_stops_only_that_database, an_erasure_reaches_the_quarantine,
-                         a_lone_default_database_gets_a_snapshot], Case, parser.parse_args()))
+                         a_purge_reaches_a_quarantine_of_all_databases, a_lone_default_database_gets_a_snapshot], Case, parser.parse_args()))
