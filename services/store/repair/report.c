@@ -5,18 +5,24 @@
 
 #include "base/cleanup.h"
 
-enum { LISTED_MAX = 20 };
+enum { LISTED_MAX = 20, STOPPED_MAX = 32 };
 
 /* Each note is a RepairState of its own. A receiver merges them. */
-static rq_err describe_note(const repairs *r, const repair_note *note, rq_buf *out) {
+static rq_err describe_note(const repairs *r, const repair_note *note, size_t *stopped_count, rq_buf *out) {
         const damaged_database *d = rq_table_get(&r->damaged_by_number, note->database);
         Rq__RepairState state = RQ__REPAIR_STATE__INIT;
         Rq__RepairedCopy copy = RQ__REPAIRED_COPY__INIT, *copies[] = { &copy };
-        copy.database = note->database;
+        Rq__RepairState__Stopped details = RQ__REPAIR_STATE__STOPPED__INIT, *stopped[] = { &details };
+        details.database = copy.database = note->database;
+        details.name = (char *) (uintptr_t) (note->database != DEFAULT_DATABASE ? note_name(r, note->database) : "");
+        details.cause = (char *) (uintptr_t) note->detail;
+        details.is_disabled = d != NULL && d->is_out;
         copy.source = note->copy_source;
         copy.index = note->copy_index;
         state.unwritable = &copy.database;
         state.n_unwritable = (d != NULL && d->is_unwritable) || registry_refuses(r->registry, note->database);
+        state.stopped = stopped;
+        state.n_stopped = state.n_unwritable > 0 && (*stopped_count)++ < STOPPED_MAX;
         state.copies = copies;
         state.n_copies = note->copy_source != 0;
         const size_t size = rq__repair_state__get_packed_size(&state);
@@ -27,9 +33,10 @@ static rq_err describe_note(const repairs *r, const repair_note *note, rq_buf *o
 }
 
 rq_err repairs_describe(const repairs *r, rq_buf *out) {
+        size_t stopped_count = 0;
         rq_err e = RQ_OK;
         for (size_t i = 0; i < repair_notes_count(&r->notes) && e >= 0; i++)
-                e = describe_note(r, &repair_notes_of(&r->notes)[i], out);
+                e = describe_note(r, &repair_notes_of(&r->notes)[i], &stopped_count, out);
         return e;
 }
 

@@ -11,8 +11,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cluster_nodes import led, logical_damage, wait_for
-from durability.damaged_pages import file_of, lead
-from http_api.base_urls import Base
+from durability.damaged_pages import BAD_WRITE, DAMAGED, file_of, filled, lead
+from http_api.base_urls import WRITE, Base, refusal
 from http_api.lifecycle import made
 from replication.database_snapshots import Case, compared
 from rqnode import Node
@@ -109,7 +109,47 @@ def a_comparison_waits_for_a_slow_index_check(c: Case) -> None:
         c.check(found["silent"] or Base(nodes[2], "shop").values(LOOKUP) == [150], "the comparison: %s" % found)
 
 
-TESTS = [an_index_that_is_broken_everywhere_blocks_no_snapshot, a_damaged_leader_sends_no_snapshot,
+def check_stalled_everywhere(c: Case, nodes: list[Node], b: Base, label: str) -> None:
+    path = os.path.relpath(file_of(b), nodes[0].data_dir)
+    last = made(nodes[0], "last")
+    for node in nodes:
+        Base(node, "last").values("SELECT 1")
+    for node in nodes:
+        node.stop(LONG)
+    for node in nodes:
+        with open(os.path.join(node.data_dir, path), "r+b") as f:
+            f.seek(f.read().index(b"item-002900"))
+            f.write(b"I")
+        node.start()
+    for node in nodes:
+        node.wait_ready(LONG)
+    b.ask("POST", "/db/execute?timeout=1s", [BAD_WRITE])
+    for node in nodes:
+        own = Base(node, b.name) if b.prefix else Base(node)
+        wait_for("refused writes", LONG, lambda own=own: refusal(own.ask("POST", "/db/execute?timeout=1s", [WRITE])) == DAMAGED)
+        lead(nodes, node)
+        Base(node, "last").execute(WRITE)
+        c.check(Base(node).ask("GET", "/readyz").status == 200, "%s is ready" % node.node_id)
+    c.check(last.values("SELECT count(*) FROM t") == [3], "each leader took a write to another database")
+    told = consistency(c, nodes[0])
+    for node in nodes:
+        c.check("%s is damaged on node %s: page " % (label, node.node_id) in told.stderr, "rqctl names %s: %s" % (node.node_id, told))
+    c.check(told.returncode == 1 and "lagging" not in told.stderr and "same content" not in told.stdout, str(told))
+    c.check(compared(nodes[0])["rows"] >= 3, "the later database is compared")
+
+
+def a_stalled_database_delays_no_other(c: Case) -> None:
+    nodes = list(c.cluster(3, ()))
+    check_stalled_everywhere(c, nodes, filled(made(nodes[0], "shop")), 'database "shop"')
+
+
+def a_stalled_default_database_delays_no_other(c: Case) -> None:
+    nodes = list(c.cluster(3, ()))
+    check_stalled_everywhere(c, nodes, filled(Base(nodes[0])), "the default database")
+
+
+TESTS = [a_stalled_database_delays_no_other, a_stalled_default_database_delays_no_other,
+         an_index_that_is_broken_everywhere_blocks_no_snapshot, a_damaged_leader_sends_no_snapshot,
          a_comparison_waits_for_a_slow_index_check]
 
 if __name__ == "__main__":
