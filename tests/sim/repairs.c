@@ -45,10 +45,10 @@ void repairs_after_fetch(world *w, sim_node *n) {
                 tell_state(w, n, false);
 }
 
-void repairs_stop_tenant(world *w, sim_node *n) {
+void repairs_stop_tenant(world *w, sim_node *n, bool differs) {
         world_note(w, n, "its tenant is stopped for a repair");
         n->store.tenant.is_stopped = true;
-        tell_state(w, n, true);
+        tell_state(w, n, differs);
 }
 
 void repairs_on_peers(world *w, sim_node *n, rq_bytes body) {
@@ -146,20 +146,21 @@ static void make_wrong(world *w, sim_node *n) {
 static void damage(world *w, sim_node *n) {
         for (unsigned i = 0; i < w->founder_count; i++)
                 if (w->nodes[i] != n && has_right_rows(w, w->nodes[i]) && can_serve(&n->store)) {
-                        repairs_stop_tenant(w, n);
+                        repairs_stop_tenant(w, n, false);
                         return;
                 }
 }
 
-/* The cluster must repair a wrong database by itself, unless copies or a witness leave it without a majority. */
+/* The cluster must repair a wrong database by itself, unless copies, losses or a witness leave no majority. */
 static void resolve_stalemate(world *w) {
-        bool has_wrong = false, lacks_majority = w->tuning.witness || w->checks.has_sole_source;
+        bool has_wrong = false, has_right = false, lacks_majority = w->tuning.witness || w->checks.has_sole_source;
         for (unsigned i = 0; i < w->node_count; i++) {
                 has_wrong |= is_wrong(w, w->nodes[i]);
+                has_right |= has_right_rows(w, w->nodes[i]);
                 lacks_majority |= is_copy(w->nodes[i]) || w->nodes[i]->store.tenant.is_stopped ||
                                   w->nodes[i]->store.wanted != 0;
         }
-        if (!has_wrong || !(lacks_majority || faults_snapshot_is_due(w)))
+        if (!has_wrong || !(lacks_majority || !has_right || faults_snapshot_is_due(w)))
                 w->repairs.stalemate_us = 0;
         else if (w->repairs.stalemate_us == 0)
                 w->repairs.stalemate_us = w->now_us;

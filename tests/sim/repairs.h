@@ -28,6 +28,6 @@ void repairs_after_fetch(world *w, sim_node *n);
 void repairs_on_peers(world *w, sim_node *n, rq_bytes body);
 void repairs_on_relay(world *w, sim_node *n, rq_bytes body, rq_bytes payload);
 void repairs_on_confirmed(world *w, sim_node *n, rq_bytes body);
-void repairs_stop_tenant(world *w, sim_node *n);
+void repairs_stop_tenant(world *w, sim_node *n, bool differs);
 
 #endif

@@ -104,7 +104,7 @@ void store_set_aside(world *w, sim_node *n, raft_index index, uint64_t own, uint
                 return;
         check_set_aside(w, n);
         if (w->o.mode == WORLD_REPAIR) {
-                repairs_stop_tenant(w, n);
+                repairs_stop_tenant(w, n, true);
                 return;
         }
         store_die(w, n, false);

@@ -305,7 +305,7 @@ static void commit(repairs *r) {
         *a = (attempt) {0};
         notes_close(r, d, true);
         (void) notes_save(r);
-        r->options.on_change(r->options.arg);
+        r->options.on_replaced(r->options.arg, number);
         registry_resume(r->registry, number);
 }
 

@@ -22,6 +22,8 @@ typedef struct repairs_options {
         bool (*replaces_one)(void *arg);
         /* What consensus must know has changed. */
         void (*on_change)(void *arg);
+        /* The same, after a copy has replaced this database, and before that is opened. */
+        void (*on_replaced)(void *arg, uint64_t number);
         void *arg;
 } repairs_options;
 

@@ -2,6 +2,7 @@
 
 #include "base/cleanup.h"
 #include "feature_levels.h"
+#include "replication/outcomes.h"
 #include "replication/stream.h"
 #include "wire.h"
 
@@ -60,6 +61,12 @@ static void on_change(void *arg) {
         stream_report_soon(arg, true);
 }
 
+/* The marks of the previous files would count for the source's lineage, and so could outvote a healthy node. */
+static void on_replaced(void *arg, uint64_t number) {
+        outcomes_withdraw(arg, number);
+        stream_report_soon(arg, true);
+}
+
 rq_err relay_on_frame(store *s, const ipc_frame *frame) {
         const ProtobufCMessageDescriptor *descriptor = frame->type == IPC_RELAY ? &rq__relay__descriptor
                                                        : frame->type == IPC_RELAY_PEERS
@@ -81,7 +88,7 @@ rq_err relay_on_frame(store *s, const ipc_frame *frame) {
 rq_err relay_init(store *s) {
         const repairs_options options = {
                 .loop = rq_service_loop(s->service), .router = s->router, .send = send_to_peer, .objection = objection,
-                .replaces_one = replaces_one, .on_change = on_change, .arg = s,
+                .replaces_one = replaces_one, .on_change = on_change, .on_replaced = on_replaced, .arg = s,
         };
         return repairs_new(&options, &s->repairs);
 }

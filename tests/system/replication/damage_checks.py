@@ -78,6 +78,7 @@ def a_damaged_leader_sends_no_snapshot(c: Case) -> None:
     lead(nodes, nodes[0])
     found = Base(joined(c, nodes), "shop").values(LOOKUP)
     c.check(found == [150], "the new node's index: %s" % found)
+    c.check("is still damaged" not in nodes[0].log(), "the repair has released the snapshot")
 
 
 def a_comparison_waits_for_a_slow_index_check(c: Case) -> None:
