@@ -510,7 +510,8 @@ static void say(struct divergence *d, raft_id id, uint64_t now_us) {
         told *t = told_of(d, id);
         note_content(d, id, &j);
         if (t == NULL || j.verdict == OUTCOMES_UNKNOWN ||
-            (j.verdict == OUTCOMES_EQUAL && t->by_content && m->digests.count == 0))
+            (j.verdict == OUTCOMES_EQUAL && t->by_content && m->digests.count == 0) ||
+            (j.verdict == OUTCOMES_EQUAL && t->logged == OUTCOMES_DIFFERENT && repair_report_has_stopped(&m->report)))
                 return;
         if (j.verdict != OUTCOMES_UNDECIDED)
                 t->undecided_us = 0;

@@ -59,6 +59,13 @@ report_state repair_report_state(const repair_report *r, uint64_t database) {
         return found != NULL ? found->state : REPORT_RUNNING;
 }
 
+bool repair_report_has_stopped(const repair_report *r) {
+        for (size_t i = 0; i < database_count(r); i++)
+                if (databases_of(r)[i].state != REPORT_RUNNING)
+                        return true;
+        return false;
+}
+
 /* --- causes ----------------------------------------------------------------- */
 
 static const report_cause *find_cause(const repair_report *r, uint64_t database) {

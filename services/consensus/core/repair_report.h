@@ -63,6 +63,7 @@ const report_database *repair_report_find(const repair_report *r, uint64_t datab
 const report_database *repair_report_next_copy(const repair_report *r, uint64_t from_database);
 const report_cause *repair_report_cause(const repair_report *r, uint64_t database);
 report_state repair_report_state(const repair_report *r, uint64_t database);
+bool repair_report_has_stopped(const repair_report *r);
 bool repair_report_is_checking(const repair_report *r, uint64_t database);
 
 /* Appends to out. Errors: RQ_ENOMEM. */
