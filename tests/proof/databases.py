@@ -86,6 +86,7 @@ class Lifecycle:
         self.rng = random.Random("%d/lifecycle" % seed)
         self.live, self.dropped, self.forks, self.problems = [], [], [], []
         self.abandoned = set()      # Names of forks that were refused, perhaps after an attempt with an unknown outcome.
+        self.sources = {}           # The name of a fork: that of its source. A name is used for at most one fork.
         self.count = Counter()
         self.serial = 0
         self.hurried, self.quit = threading.Event(), threading.Event()
@@ -128,6 +129,9 @@ class Lifecycle:
             self._undrop(self.dropped.pop())
         else:
             self._write(self.rng.choice(self.live))
+
+    def ancestors(self, name):
+        return [self.sources[name], *self.ancestors(self.sources[name])] if name in self.sources else []
 
     def _fresh(self):
         self.serial += 1
@@ -180,6 +184,7 @@ class Lifecycle:
 
     def _fork_again(self, source):
         name = self._fresh()
+        self.sources[name] = source.name
         self._add("forks of others", Made(name, self._ask("POST", "/%s/fork/%s" % (source.name, name))[1]["id"], source.tokens, source.summary))
 
     def _past_index(self, tenant, node):
@@ -192,6 +197,7 @@ class Lifecycle:
 
     def _fork_tenant(self, tenant, is_past):
         name, node, begin = self._fresh(), self.rng.choice(self.nodes), time.monotonic()
+        self.sources[name] = tenant.name
         as_of = self._past_index(tenant, node) if is_past else None
         _, entry, is_first = self._ask("POST", "/%s/fork/%s" % (tenant.name, name), None, "&as_of=%d" % as_of if as_of else "", (201, 410) if as_of else (201,), node)
         if not entry:

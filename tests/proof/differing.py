@@ -7,11 +7,14 @@ itself, or with a large database when it is compared, gets the database of a hea
 import contextlib
 import glob
 import os
+import re
 import shutil
 import threading
 import time
 
+from check_alarms import DIVERGED, Cause, messages
 from cluster_nodes import Refused, ask, execute, query, wait_for
+from damaging import has_catalog
 from power import sync_folder
 from rqnode import HttpFailure
 
@@ -21,7 +24,7 @@ WRITES = ("INSERT OR REPLACE INTO differing VALUES(%d, fragile('not %s'))",
           "INSERT OR REPLACE INTO differing SELECT %d, 1 WHERE fragile('not %s') = 1")
 RIGHT = [(1,)]
 LEVELS = ("weak", "linearizable", "strong")
-SAID, SEEDED = "The database has diverged", "Seeded with the database of node"
+REPAIRED = re.compile(rb'Seeded with the database of node|The database "default" was repaired on this node')
 READ_SECONDS = 2.0
 PAUSE = 0.05
 # The background check uses 0.2 % of a CPU. It compares this much within a minute, and takes several for the data of an hour.
@@ -38,6 +41,10 @@ def forget_earlier_ones(node):
 
 def is_unverified_copy(node):
     """Such a database cannot outvote another, so a node that diverges meanwhile may need its operator."""
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(node.data_dir, "store", "repairs"), "rb") as f:
+        note = f.read()[16:]    # The default database's is the first (docs/internals/disk-format-store.md#repairs).
+        if not any(note[:8]) and any(note[48:56]):
+            return True
     return os.path.exists(os.path.join(node.data_dir, "consensus", "origin"))
 
 
@@ -52,7 +59,7 @@ def database_bytes(node):
 class Differing:
     """One such write, and the thread that reads what became of it."""
 
-    def __init__(self, nodes, victim, number, statement):
+    def __init__(self, nodes, victim, number, statement, needs_no_snapshot):
         self.nodes = nodes
         self.victim = victim
         self.number = number
@@ -62,7 +69,7 @@ class Differing:
         self.over = threading.Event()   # healed, or given up
         forget_earlier_ones(victim)
         self.needs_comparison = statement == WRITES[0] and database_bytes(victim) > SMALL_BYTES
-        self.log_from = os.path.getsize(victim.log_path)
+        self.cause = Cause("default", {DIVERGED}, os.path.getsize(victim.log_path), needs_no_snapshot and has_catalog(victim))
         self.begin = time.monotonic()
         # Behind another fault there may be no leader for a while. Written twice it comes to the same.
         wait_for("a write that comes to something else", 60, lambda: execute(nodes[0], statement % (number, victim.mark), timeout=20.0), PAUSE)
@@ -70,8 +77,8 @@ class Differing:
         self.thread.start()
 
     def _log(self):
-        with open(self.victim.log_path, errors="replace") as f:
-            f.seek(self.log_from)
+        with open(self.victim.log_path, "rb") as f:
+            f.seek(self.cause.log_from)
             return f.read()
 
     def _read(self, node, level):
@@ -84,10 +91,11 @@ class Differing:
     def _look(self):
         """True: it is healed."""
         said = self._log()              # before it is asked: what it says holds for all answers from here on
-        known, seeded = SAID in said, SEEDED in said.partition(SAID)[2]
+        said_at = next((offset for offset, kind, name, _ in messages(said) if (kind, name) == (DIVERGED, "default")), None)
+        known = said_at is not None
         if known and self.known_after is None:
             self.known_after = time.monotonic() - self.begin
-        healed = seeded
+        healed = known and bool(REPAIRED.search(said, said_at))
         for node in self.nodes:
             for level in LEVELS:
                 found = self._read(node, level)
@@ -108,6 +116,7 @@ class Differing:
                 time.sleep(PAUSE)
         except OSError as e:
             self.problems.append("the watch ended: %r" % e)
+        self.cause.log_to = os.path.getsize(self.victim.log_path)
         self.over.set()
 
     def wait(self, seconds):

@@ -1,4 +1,4 @@
-"""Starts a cluster of its own, has clients work on it while nodes are killed, paused, cut off and without power, and checks the whole
+"""Starts a cluster of its own, has clients work on it while nodes are killed, paused, cut off, damaged and without power, and checks the whole
 history. docs/internals/proof.md says what is checked.
 
 The faults and their lengths follow from the seed; how requests interleave doesn't. Faults of the network and of disks need root, and
@@ -38,6 +38,7 @@ from trial import Trial
 
 BUILD = os.path.normpath(os.path.join(HERE, "../../build"))
 OPERATIONS = (*load.OPTIONAL, "members", "backups", "long-writes")
+SCRUB_INTERVAL = "2s"       # pages are verified between any two faults
 STEP_BUDGET = "20000000"    # an endless write ends within the time of a fault
 
 
@@ -124,6 +125,8 @@ def set_up(args, stack, skipped):
         stack.callback(disks.remove)
     security = Security(folder, [network.host(i) for i in range(network.size)] if network else [], args.tls, args.access)
     flags = list(security.node_flags)
+    if not args.rqlited and not args.upgrade and not any("scrub-interval" in flag for flag in args.flag):
+        flags += ["-scrub-interval", SCRUB_INTERVAL]
     compiles = not args.rqlited and can("moving clocks, and writes that end stores", None if bad_writes.has_compiler() else "needs a C compiler")
     if compiles:
         flags += [*bad_writes.fragile(folder), "-write-step-budget", STEP_BUDGET]
@@ -198,6 +201,8 @@ def main():
                 clients.quit.set()
         trial.check_operations()
         trial.cluster.kill()
+        if trial.load:
+            trial.check_logs()
         for i, node in enumerate(trial.cluster) if trial.tally.failed and trial.disks else ():
             if i in trial.disks.data():     # the disk goes with this program
                 subprocess.run(["cp", "-a", "--sparse=always", node.data_dir, node.work_dir], check=False)

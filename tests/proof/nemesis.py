@@ -19,6 +19,8 @@ from rqnode import HttpFailure
 
 STOP_SECONDS_MAX = 4.5      # silence of a service that its watchdog bears for certain
 YEAR = 365 * 86400
+NEED_SNAPSHOTS = ("bad write", "remove node", "wipe node")
+DURING_REPAIRS = ("kill process", "kill node", "kill all", "power cut", "power cut all", "isolate", "transfer")
 BAD_WRITE_SECONDS = 10      # that the sender of one waits
 WORDS_OF_STRANGERS = (
     b"GET / HTTP/1.1\r\nHost: x\r\n\r\n", b"SSH-2.0-OpenSSH_9.2\r\n", b"\0" * 100, b"r", b"rqP1",
@@ -74,16 +76,19 @@ class Fault:
         self.victims = [node.node_id for node in victims or hit]
         self.undo = undo
         self.kind = None
+        self.damage = []                    # its nodes are faulty until this is over
         self.parts_full_nodes = False       # only the witness connects them, and it forwards no requests
         self.struck = self.begin = self.end = time.monotonic()      # the nemesis set about it; it was in effect; it was undone
 
 
 class Nemesis:
     """full: the nodes that aren't a witness. disks: of some or all nodes, by the node's number, or None. clocks: a Clocks, or None.
-    members: a Members, or None. upgrade: an Upgrade, or None."""
+    members: a Members, or None. upgrade: an Upgrade, or None. damaging: a Damaging, or None. ancestors: as for check_alarms()."""
 
-    def __init__(self, cluster, full, rng, disks, clocks, keeps_log, members, upgrade):
-        self.members, self.upgrade = members, upgrade
+    def __init__(self, cluster, full, rng, disks, clocks, keeps_log, members, upgrade, damaging, ancestors):
+        self.members, self.upgrade, self.damaging, self.ancestors = members, upgrade, damaging, ancestors
+        self.keeps_log = keeps_log
+        self.chased = None          # a damaging.Damage whose repair the next fault is to interrupt
         self.cluster = cluster
         self.full = full
         self.rng = rng
@@ -105,6 +110,8 @@ class Nemesis:
             self.kinds["bad write"] = 10
             if keeps_log:           # else who is behind may get the database that differs before anybody knows, and two agree
                 self.kinds["differing write"] = 10
+        if damaging:
+            self.kinds["damaged page"] = 30
         if disks:
             self.kinds["full disk"] = 8
         if isinstance(disks, ForgetfulDisks):
@@ -122,6 +129,8 @@ class Nemesis:
 
     def victim(self):
         """Mostly the leader: losing it is what can go wrong."""
+        if self.chased and self.rng.random() < 0.7:
+            return self.chased.node
         if self.rng.random() < 0.7:
             found = self.cluster.leaders()
             if found:
@@ -140,6 +149,24 @@ class Nemesis:
         """The node that was replaced, and may not be a voter yet."""
         return self.members and self.members.joining
 
+    def damaged(self):
+        """The nodes with a damaged page."""
+        return self.damaging.nodes() if self.damaging else set()
+
+    def causes(self):
+        """(node, check_alarms.Cause) for all that the trial has done to databases."""
+        return [*((one.victim, one.cause) for one in self.differing), *((one.node, one.cause) for one in (self.damaging.all if self.damaging else ()))]
+
+    def may_need_snapshot(self):
+        return not self.keeps_log or self.poisoned or bool(self.joining())
+
+    def damageable(self, node):
+        """Its databases that may get a damaged page. A node that needs a snapshot cannot send a copy, so there must be one more then."""
+        if node not in self.full or node is self.joining() or self.differs():
+            return []
+        names = self.damaging.choices(node, {self.joining()}, 1 + (not self.keeps_log or self.poisoned))
+        return [name for name in names if not self.differing or "default" not in self.ancestors(name)]     # It may have wrong rows on another node.
+
     def bears_years(self):
         return self.clocks and self.clocks.is_free
 
@@ -150,6 +177,8 @@ class Nemesis:
     def draw(self):
         """One node at a time has other content: of two nobody would know which is right. Meanwhile nobody is to need its database."""
         left_out = ("bad write", "differing write") if self.differs() or self.joining() else ()
+        if "damaged page" in self.kinds:
+            left_out += self._prepare_damage()
         # Amid an upgrade, a diverged node is not repaired. And without its last old member, the cluster would raise its feature level.
         if self.differs() or self.upgrade and self.upgrade.old:
             left_out += ("differing write", "remove node", "wipe node")
@@ -159,15 +188,31 @@ class Nemesis:
             left_out += ("differing write",)
         if any(differing.is_unverified_copy(node) for node in self.cluster.nodes):
             left_out += ("differing write",)
-        kinds = {k: w for k, w in self.kinds.items() if k not in left_out}
+        kinds = {k: w for k, w in self.kinds.items() if k not in left_out and (not self.chased or k in DURING_REPAIRS)}
         return self.rng.choices(list(kinds), list(kinds.values()))[0] if kinds else None
+
+    def _prepare_damage(self):
+        """Returns the kinds that could leave a database without a healthy copy."""
+        if self.chased:
+            self.damaging.await_notice(self.chased)
+            return ()
+        self.damaging.list_databases()
+        self.damaging.refresh()
+        self.damaging.remember_pages()
+        damaged = self.damaged()
+        return (*["differing write"] * bool(damaged), *NEED_SNAPSHOTS * (bool(damaged) and len(self.full) - len(damaged) < 2),
+                *["damaged page"] * (not any(map(self.damageable, self.full))))
 
     # -- what
 
     def strike(self, kind):
         self.count[kind] += 1
         begin = time.monotonic()
+        for _, cause in self.causes() if kind in NEED_SNAPSHOTS else ():
+            cause.allow_snapshot()
         fault = getattr(self, "_" + kind.replace(" ", "_"))()
+        chases = fault.damage and self.kinds.keys() & set(DURING_REPAIRS) and self.rng.random() < 0.6
+        self.chased = fault.damage[0] if chases else None
         fault.kind, fault.struck = kind, begin
         self.faults.append(fault)
         return fault
@@ -285,8 +330,8 @@ class Nemesis:
                     ask(self.rng.choice(self.full), "POST", "/clock/reset", timeout=3.0)
         return Fault("all clocks jump by %+d s" % seconds, [], correct)
 
-    def _restart(self):
-        node = self.victim()
+    def _restart(self, node=None):
+        node = node or self.victim()
         code = stop_once_started(node)
         self.down.add(node)
         fault = Fault("SIGTERM to " + node.node_id, [node], self.revive)
@@ -421,8 +466,22 @@ class Nemesis:
     def _differing_write(self):
         """It comes to something else on one node. That goes on beside the next faults; recover() waits for its end."""
         victim, form = self.victim(), self.rng.choice(differing.WRITES)
-        self.differing.append(differing.Differing(self.cluster.nodes, victim, len(self.differing), form))
+        self.differing.append(differing.Differing(self.cluster.nodes, victim, len(self.differing), form, not self.may_need_snapshot()))
         return Fault("a write that comes to something else on " + victim.node_id, [victim])
+
+    def _damaged_page(self):
+        """It lasts during the next faults; recover() waits for its end. A node that restarts has no page in its caches."""
+        node, how = self.victim(), self.rng.choice(("running", "running", "killed", "stopped"))
+        if not self.damageable(node):
+            node = self.rng.choice(list(filter(self.damageable, self.full)))
+        names, fault = self.damageable(node), Fault("", [node])
+        if how == "killed":
+            fault = self._dead("", [node])
+        elif how == "stopped":
+            fault = self._restart(node)
+        fault.damage = self.damaging.strike(node, names, not self.may_need_snapshot())
+        fault.text = "damage while %s: %s" % (how, "; ".join(one.text for one in fault.damage) or "none")
+        return fault
 
     def _full_disk(self):
         number = self.rng.randrange(len(self.disks.places))

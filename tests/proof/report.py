@@ -11,7 +11,7 @@ FASTEST, SLOWEST = 1e-4, 1e2    # seconds, at the ends of the picture's scale
 OUTCOMES = {ACKED: "#0072b2", FAILED: "#e69f00", UNKNOWN: "#cc0000"}
 # By the first word of a fault's kind. All others are faults of the network.
 FAMILIES = {"killed or restarted": ("#333333", "kill", "restart", "upgrade", "remove", "wipe"), "power cut": ("#cc79a7", "power"), "paused or slow": ("#56b4e9", "stop", "slow"),
-            "full disk": ("#d55e00", "full"), "clock": ("#b8a800", "clock", "all"), "other": ("#aaaaaa", "transfer", "strangers", "bad", "differing"),
+            "full or damaged disk": ("#d55e00", "full", "damaged"), "clock": ("#b8a800", "clock", "all"), "other": ("#aaaaaa", "transfer", "strangers", "bad", "differing"),
             "network": ("#009e73",)}
 CHECKED = {
     "registers": "each key is linearizable",
@@ -31,6 +31,7 @@ CHECKED = {
     "restores": "a restored database equals its backup",
     "tokens": "a token works until it is revoked, and never afterwards",
     "replica": "a distant read replica serves requests, and ends with the voters' rows",
+    "alarms": "a node reports only damage that the trial has caused, and repairs one database without a snapshot of all",
     "members": "a removed node is no member; a replaced one becomes a voter",
     "upgrade": "the feature level rises when the last node is upgraded, and no earlier",
     "databases": "no acknowledged database is lost; a fork equals its source at the fork's index",

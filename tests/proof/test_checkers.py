@@ -10,6 +10,7 @@ import time
 import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system"))
+from check_alarms import DAMAGED, DIVERGED, Cause, check_alarms
 from check_availability import PROXY, check_availability, outages
 from check_backups import Restore, check_backups, check_restores
 from check_bank import check_bank
@@ -695,6 +696,39 @@ class TokenTest(unittest.TestCase):
         self.assertEqual(self.kinds("write", 11, DENIED, is_stored=True), {"ghost"})
         self.assertEqual(self.kinds("write", 1, is_stored=False), {"lost"})
         self.assertEqual(kinds_of(check_tokens([], {}, [7, 7])), {"duplicate"})
+
+
+class AlarmTest(unittest.TestCase):
+    DAMAGE = b'error: The database "%s" is damaged on this node: page 7\n'
+    DIVERGENCE = b'error: The database "%s" has diverged on this node: the rows\n'
+
+    def kinds(self, log, *causes):
+        return kinds_of(check_alarms(log, causes, lambda name: ["shop"] * (name == "fork")))
+
+    def test_without_a_cause(self):
+        for line in (self.DAMAGE % b"shop", self.DIVERGENCE % b"shop", b"The database has diverged: the rows", b"Cannot use the database in /store",
+                     b"Cannot open the default database in /store"):
+            self.assertEqual(self.kinds(line), {"false alarm"})
+
+    def test_only_its_database_and_kind(self):
+        cause = Cause("shop", {DAMAGED}, 0, False)
+        self.assertFalse(self.kinds(self.DAMAGE % b"shop" + self.DAMAGE % b"fork", cause))
+        for line in (self.DAMAGE % b"other", self.DIVERGENCE % b"shop", self.DIVERGENCE % b"fork"):
+            self.assertEqual(self.kinds(line, cause), {"false alarm"})
+
+    def test_only_meanwhile(self):
+        line, cause = self.DAMAGE % b"shop", Cause("shop", {DAMAGED, DIVERGED}, 1, False)
+        self.assertEqual(self.kinds(line, cause), {"false alarm"})
+        self.assertFalse(self.kinds(b"\n" + line, cause))
+        cause.log_to = 2
+        self.assertEqual(self.kinds(b"\n\n" + line, cause), {"false alarm"})
+        self.assertFalse(self.kinds(b"\n\n" + self.DIVERGENCE % b"fork", cause))
+
+    def test_snapshot(self):
+        line, cause = b'Seeded with the database of node "n1"', Cause("shop", {DAMAGED}, 0, True)
+        self.assertEqual(self.kinds(line, cause), {"needless snapshot"})
+        cause.allow_snapshot()
+        self.assertFalse(self.kinds(line, cause) or self.kinds(line))
 
 
 class DumpTest(unittest.TestCase):

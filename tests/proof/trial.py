@@ -1,5 +1,6 @@
 """One trial: clients work on all nodes while the nemesis strikes, and then everything is checked."""
 
+import contextlib
 import itertools
 import random
 import re
@@ -8,12 +9,14 @@ from collections import Counter
 
 from replication import bad_writes
 import concurrency
+import damaging
 import databases
 import differing
 import load
 import security
 import tokens
 from backups import TARGET, Backups
+from check_alarms import DIVERGED, check_alarms, messages
 from check_availability import PROXY, check_availability, outages
 from cluster_nodes import dump, execute, query, raft_state, wait_for
 from connection import CLIENT_TIMEOUT, SERVER_TIMEOUT
@@ -28,11 +31,11 @@ from uneven_writes import LongWrites, Reader
 RECOVERY_DEADLINE = 40.0    # after the last fault has ended: a write through every node
 GOES_ON_AFTER = 3.0         # of a fault of a minority: somebody takes writes
 QUIET_EVERY = 6             # faults; then all is healed and recovery is measured
-HEALED_AFTER = 60.0         # a node whose content differs, when all other faults have ended
+HEALED_AFTER = 60.0         # a node whose content differs or is damaged, when all other faults have ended
 SECOND_FAULTS = ("kill process", "kill node", "stop process", "stop node", "transfer")      # which may come while another one lasts
 NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge|Closing the connection to rq-\w+: peer broke")
-# A node that gives up its files is filled again from the log or by the others, so no client would notice a sync that is missing.
-FILES_GIVEN_UP = re.compile(r"Cannot use the database(?!.*of a majority of the nodes)|joins its cluster again as a new member")
+# A node that gives up its log is filled again by the others, so no client would notice a sync that is missing.
+LOG_GIVEN_UP = "joins its cluster again as a new member"
 
 
 def compare_dumps(dumps):
@@ -75,6 +78,10 @@ class Trial:
         self.backups = Backups(self.full, self.tenants, args.seed, self.surprises, lambda: not self.has_old_nodes()) if "backups" in args.operations else None
         self.long_writes = LongWrites(self.full, args.seed) if "long-writes" in args.operations else None
         self.concurrency = concurrency.Concurrency(self.tenants, args.seed) if "orders" in args.workloads else None
+        # A database of an earlier release has no checksums until the scrub has added them.
+        can_repair = len(self.full) > 1 and not args.rqlited and not upgrade
+        self.damaging = damaging.Damaging(self.full, [tenant.name for tenant in self.tenants], args.seed) if can_repair else None
+        self.ancestors = self.lifecycle.ancestors if self.lifecycle else lambda name: []
         self.load = self.tokens = None
         self.begin = self.end = time.monotonic()
 
@@ -94,7 +101,7 @@ class Trial:
         self.cluster.start()
         print("formed after %.2f s" % self.cluster.wait_ready(60, self.full), flush=True)
         self.nemesis = Nemesis(self.cluster, self.full, self.rng, self.disks, self.clocks, not any("-raft-snap" in flag for flag in self.args.flag),
-                               self.members, self.upgrade)
+                               self.members, self.upgrade, self.damaging, self.ancestors)
         self.nemesis.choose(self.args.only, self.args.without)
         if not self.nemesis.kinds:
             print("SKIP faults: none of those that were chosen can be made here")
@@ -161,9 +168,11 @@ class Trial:
         held = min(held, self.args.hold)
         if kind.startswith("stop"):
             held = min(held, STOP_SECONDS_MAX)
+        if n.chased:
+            held = 0
         second = None
         kinds = {k: w for k, w in n.kinds.items() if k in SECOND_FAULTS}
-        if kind != "full disk" and kinds and not self.args.only and self.rng.random() < 0.25:
+        if kind != "full disk" and not n.chased and kinds and not self.args.only and self.rng.random() < 0.25:
             time.sleep(held / 2)
             held /= 2
             second = n.strike(self.rng.choices(list(kinds), list(kinds.values()))[0])
@@ -182,7 +191,7 @@ class Trial:
                                            time.monotonic() - fault.begin), flush=True)
         if kind.startswith("power"):        # else the next cut finds nothing that was written since this one
             self.recover()
-        time.sleep(self.rng.uniform(0, 1.0))
+        time.sleep(0 if n.chased else self.rng.uniform(0, 1.0))
 
     def look_for_witness(self):
         begin = time.monotonic()
@@ -199,7 +208,7 @@ class Trial:
         seconds = time.monotonic() - fault.begin
         if fault.parts_full_nodes and (leaders := self.cluster.leaders()):      # either may lead, and the other one is cut off
             fault.hit = [node for node in self.full if node is not leaders[-1][1]][:1]
-        hit = {*fault.hit, self.nemesis.differs(), self.nemesis.joining()} - {None}
+        hit = {*fault.hit, *self.nemesis.damaged(), self.nemesis.differs(), self.nemesis.joining()} - {None}
         if second or len(hit) > (len(self.cluster) - 1) // 2 or seconds < GOES_ON_AFTER:
             return
         healthy = [n for n in self.full if n not in hit or fault.parts_full_nodes]
@@ -234,6 +243,9 @@ class Trial:
         for one in self.nemesis.differing[-1:]:
             self.check(one.over.is_set() or one.wait(HEALED_AFTER), "%s isn't healed %.0f s after all other faults have ended"
                        % (one.victim.node_id, HEALED_AFTER))
+        if self.damaging and (lasting := self.damaging.wait(patience(HEALED_AFTER))):
+            self.check(False, "repairs: not repaired: %s, %.0f s after all other faults have ended" % (lasting[0].text, HEALED_AFTER))
+            raise NodeError("not recovered")
         self.quiet.append(time.monotonic())
 
     # -- the end
@@ -306,6 +318,8 @@ class Trial:
     def check_proxy(self):
         def end_of(fault):
             """These nodes get a new database later."""
+            if fault.damage:
+                return max(fault.end, *(one.end for one in fault.damage))
             return next(at for at in self.quiet if at > fault.end) if fault.kind in ("differing write", "remove node", "wipe node") else fault.end
         faults = [([node.node_id for node in fault.hit], fault.struck, end_of(fault)) for fault in self.nemesis.faults]
         stalls = [(node.node_id, *times) for times in self.load.stalls for node in self.cluster]
@@ -321,15 +335,30 @@ class Trial:
         self.check(code == 0, "rq-proxy: exit code %s, last lines: %s" % (code, self.proxy.log()[-1000:]))
 
     def check_logs(self):
-        differed = {one.victim for one in self.nemesis.differing}
+        """Also after a trial that has stopped early. check_alarms() judges the messages about a divergence that it knows."""
+        alarms = self.findings["alarms"] = []
         for node in (*self.cluster, *([self.replica.node] if self.replica else [])):
-            with open(node.log_path, errors="replace") as f:
-                said = f.read().splitlines()
+            with open(node.log_path, "rb") as f:
+                log = f.read()
+            alarms += ["%s, in the log of %s" % (problem, node.node_id)
+                       for problem in check_alarms(log, [cause for victim, cause in self.nemesis.causes() if victim is node], self.ancestors)]
+            said, judged = log.decode(errors="replace").splitlines(), {line for _, kind, _, line in messages(log) if kind == DIVERGED}
             lines = [l for l in said if NEVER_ON_ITS_OWN.search(l) and not ("rq-store" in l and "SIGABRT" in l and self.nemesis.count["bad write"])
-                     and not (node in differed and differing.SAID + ":" in l)]
+                     and l not in judged]
             self.check(not lines or not self.nemesis.split, "log of %s: %d lines like %s" % (node.node_id, len(lines), lines[:2]))
-            lines = list(filter(FILES_GIVEN_UP.search, said))
+            lines = [line for line in said if LOG_GIVEN_UP in line]
             self.check(not lines, "files: given up: %d times by %s, first: %s" % (len(lines), node.node_id, lines[:1]))
+        self.tally.check(not alarms, "alarms: %d problems, first: %s" % (len(alarms), "\n    ".join(alarms[:5])))
+
+    def check_comparison(self):
+        """The nodes verify all pages, and compare all databases. A fork of a diverged database may be repaired only now."""
+        def passes():
+            results.append(damaging.comparison(self.full[0]))
+            return damaging.is_clean(results[-1])
+        results = [None]
+        with contextlib.suppress(NodeError):
+            wait_for("a comparison that finds nothing", HEALED_AFTER, passes, 0.5)
+        self.check(damaging.is_clean(results[-1]), "comparison: in the end: %s" % results[-1])
 
     def elapsed(self, strikes):
         """The share of the trial that is over."""
@@ -337,11 +366,12 @@ class Trial:
 
     def run(self):
         self.setup()
-        strikes = 0
+        strikes, next_quiet = 0, QUIET_EVERY
         while self.elapsed(strikes) < 1 or self.has_old_nodes():
             self.strike(self.elapsed(strikes))
             strikes += 1
-            if strikes % QUIET_EVERY == 0:
+            if strikes >= next_quiet and not self.nemesis.chased:
+                next_quiet = strikes + QUIET_EVERY
                 self.recover()
                 self.progress(strikes)
         self.recover()
@@ -366,6 +396,8 @@ class Trial:
             self.check_history()
         if self.replica and self.tenants[0].rows:
             self.replica.verify(self.tenants[0].rows)
+        if not self.args.rqlited:
+            self.check_comparison()
         if self.lifecycle:
             self.lifecycle.verify("in the end")
         if self.proxy:
@@ -389,7 +421,6 @@ class Trial:
             self.tokens.verify()
         codes = self.cluster.stop()
         self.expect(all(code == 0 for code in codes), "SIGTERM: exit codes %s, or processes remain" % codes)
-        self.check_logs()
 
     def progress(self, strikes):
         count = Counter(op.outcome for op in self.history())
@@ -407,6 +438,8 @@ class Trial:
             known = [one.known_after for one in self.nemesis.differing if one.known_after is not None]
             print("  a node differed %d times, and said so %d times, within %.1f s; %d wrong reads until then"
                   % (len(self.nemesis.differing), len(known), max(known, default=0), sum(one.wrong_reads for one in self.nemesis.differing)))
+        if self.damaging and self.damaging.all:
+            print("  " + self.damaging.summary())
         for operator in self.operators():
             print("  " + operator.summary(self.nemesis.faults))
         if isinstance(self.disks, ForgetfulDisks):
