@@ -2722,7 +2722,7 @@ paths:
       operationId: status
       summary: Show the node's state and alarms
       tags: [Monitoring]
-      description: A user with any grant needs no permission, and gets only the version and the leader, marked as `reduced`.
+      description: A user with any grant needs no permission, and gets only the version and the leader, marked as `reduced`. With `select` on the database, it can also ask for `key=store.damage`, which says whether this node's copy is damaged or was repaired.
       security: [{basic: [status]}, {token: [status]}]
       parameters:
         - {$ref: '#/components/parameters/pretty'}

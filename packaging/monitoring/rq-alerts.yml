@@ -47,7 +47,7 @@ groups:
           description: "{{ if $labels.remedy }}What to do: {{ $labels.remedy }}. {{ end }}`rqctl status` says more."
 
       - alert: RqWarning
-        expr: rq_alarm_raised{level="warning", alarm!~"(node_)?certificate_expires"}
+        expr: rq_alarm_raised{level="warning", alarm!~"(node_)?certificate_expires|database_repaired"}
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -68,6 +68,31 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't read or write its database"
           description: "`journalctl -k` has the errors of the disk. `rqd doctor` looks at the whole node."
+
+      # A repair takes seconds, and increase() misses the first one of a database. Lasting damage raises RqAlarm.
+      - alert: RqDatabaseRepaired
+        expr: time() - rq_database_last_repair_time_seconds < 6 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The database {{ $labels.database }} was damaged on {{ $labels.instance }}, and has been repaired"
+          description: "The data is intact again, but the machine may be failing. `rqctl status` shows the cause. Check the disk and memory, and `journalctl -k`."
+
+      # Until its first complete pass, a node's uptime counts. The delay lets a node that was off finish a pass.
+      - alert: RqScrubOverdue
+        expr: |
+          (rq_scrub_age_seconds or time() - rq_start_time_seconds) > 2 * (rq_scrub_interval_seconds > 0) + 86400
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "The scrub of {{ $labels.instance }} is overdue"
+          description: "Damage in data that no query reads stays unnoticed. `/status?key=store.scrub` shows the progress. If a pass needs this long, raise `-scrub-interval`."
+
+      - alert: RqScrubIncomplete
+        expr: rq_scrub_skipped_databases > 0 and rq_scrub_interval_seconds > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The last scrub of {{ $labels.instance }} could not check {{ $value }} of its databases"
+          description: "`journalctl -t rq-store -p warning` names each database and the cause, usually a lack of disk space. The next pass tries again."
 
       - alert: RqClockOff
         expr: abs(rq_clock_offset_seconds) > 1

@@ -121,7 +121,24 @@ static rq_err append_json_blob(rq_buf *to, const row_style *style, rq_bytes blob
         return r < 0 ? r : rq_buf_append(to, "]", 1);
 }
 
+static rq_err append_json(rq_buf *to, const row_style *style, const json_value *value);
+
+/* The reader of a tree limits its depth. */
+static rq_err append_json_nested(rq_buf *to, const row_style *style, const json_value *value) {
+        const bool is_object = value->kind == JSON_OBJECT;
+        rq_err r = rq_buf_append(to, is_object ? "{" : "[", 1);
+        for (const json_value *item = value->first; item != NULL && r >= 0; item = item->next) {
+                if (is_object)
+                        r = append_json_text(to, item->name) ?: rq_buf_append(to, ":", 1);
+                if (r >= 0)
+                        r = append_json(to, style, item) ?: rq_buf_append_text(to, item->next != NULL ? "," : "");
+        }
+        return r < 0 ? r : rq_buf_append(to, is_object ? "}" : "]", 1);
+}
+
 static rq_err append_json(rq_buf *to, const row_style *style, const json_value *value) {
+        if (value->kind == JSON_ARRAY || value->kind == JSON_OBJECT)
+                return append_json_nested(to, style, value);
         if (value->kind == JSON_BYTES)
                 return append_json_blob(to, style, value->text);
         return value->kind == JSON_STRING ? append_json_text(to, value->text) : rq_buf_append_bytes(to, value->text);

@@ -615,7 +615,6 @@ static json_t *alarms_object(struct status *st) {
                 { "log_failed", storage_has_failed(st->storage) },
                 { "log_slow", is_slow },
                 { "database_differs", st->node->store.out || st->node->store.refuted },
-                { "database_damaged", st->node->store.damaged },
                 { "database_unverified", st->node->store.origin != ORIGIN_NONE && !node_is_unformed(st->node) },
                 { "no_leader", raft_leader_of(r) == 0 && node_is_member(st->node) },
                 { "backups_late", backups_late_us(st->backups, rq_clock_mono_us()) > 0 },

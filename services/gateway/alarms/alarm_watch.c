@@ -156,7 +156,7 @@ static void look(void *arg) {
 static void answer(exchange *ex) {
         node_alarm list[ALARMS_MAX];
         ipc_link *link = ipc_connector_link(ex->gw->consensus);
-        json_auto_t *json = alarms_json(list, alarm_watch_judge(ex, (alarm_reader) {0}, list));
+        json_auto_t *json = alarms_json(list, alarm_watch_judge(ex, (alarm_reader) {0}, list), ALARMS_ALL);
         char *text = json_dumps(json, JSON_COMPACT);
         while (text != NULL && strlen(text) > ANSWER_BYTES_MAX &&
                json_array_remove(json, json_array_size(json) - 1) == 0) {

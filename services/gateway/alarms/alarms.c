@@ -419,7 +419,7 @@ typedef struct row {
         alarm_source source;     /* OWN: judge says it; else a flag of that service, by the alarm's name */
         judge_alarm *judge;
         rq_health level;         /* 0: critical */
-        bool of_cluster;
+        bool of_cluster, is_notice;
 } row;
 
 /* The worst first. Names are for ever. */
@@ -441,6 +441,12 @@ static const row rows[] = {
         { "apply_stopped", "a log entry cannot be applied",
           "see journalctl -t rq-store -p warning for the entry and the cause", .source = STORE,
           .of_database = "a log entry cannot be applied" },
+        { "database_damaged", "a database is damaged on this node",
+          "keep the other nodes running: it is repaired automatically from one with a good copy. If there is none, "
+          "restore a backup, or see \"A damaged database\" in the manual",
+          .source = STORE, .of_database = "damaged on this node",
+          .detail = "The alarm ends with the repair, usually within seconds. The node's other databases stay "
+                    "available" },
         { "database_refused", "the database does not belong to this cluster", "see journalctl -t rq-store -p warning",
           .source = STORE },
         { "database_differs", "the database differs from the other nodes' databases",
@@ -559,10 +565,6 @@ static const row rows[] = {
           "correct or remove the key, and reload the service: systemctl reload rq-backup, rq-cdc or rq-discovery",
           .judge = config_misspelled, .level = RQ_HEALTH_WARNING,
           .detail = "This concerns -auto-backup, -auto-restore, -cdc-config and -disco-config" },
-        { "database_damaged", "a named database is damaged on this node",
-          "another node's snapshot repairs it automatically. If there is none, restore a backup, or drop and purge "
-          "the database",
-          .source = CONSENSUS, .level = RQ_HEALTH_WARNING, .of_database = "damaged on this node" },
         { "fork_disk_full", "this node lacks the disk space to copy a fork, and its log grows",
           "free some space, or drop and purge the fork", .source = STORE, .level = RQ_HEALTH_WARNING,
           .of_database = "this node lacks the disk space to copy the fork, and its log grows",
@@ -593,6 +595,12 @@ static const row rows[] = {
           "with empty data directories",
           .source = CONSENSUS, .level = RQ_HEALTH_WARNING,
           .detail = "A node of another cluster has contacted this node" },
+        { "database_repaired", "a database was damaged on this node, and has been repaired",
+          "check this machine's disk and memory, and look for errors in journalctl -k",
+          .source = STORE, .level = RQ_HEALTH_WARNING, .is_notice = true,
+          .of_database = "repaired on this node in the last 6 hours",
+          .detail = "The alarm lasts 6 hours, and doesn't change the exit status of rqctl status or rqd doctor. "
+                    "/status lists it under notices" },
 };
 _Static_assert(sizeof rows / sizeof rows[0] <= ALARMS_MAX, "a list has room for all");
 
@@ -662,6 +670,7 @@ size_t alarms_judge(const alarm_facts *facts, node_alarm list[static ALARMS_MAX]
                                    .problem = r->problem,
                                    .remedy = r->remedy,
                                    .of_cluster = r->of_cluster,
+                                   .is_notice = r->is_notice,
                                    .level = usual_level(r) };
                 const int level = r->judge != NULL ? r->judge(facts, a->text) : flag_of(facts, r);
                 if (level == UNKNOWN)
@@ -690,10 +699,10 @@ bool alarm_describe(size_t index, alarm_description *ret_description) {
 
 const char *alarm_level_text(rq_health level) { return level == RQ_HEALTH_CRITICAL ? "critical" : "warning"; }
 
-json_t *alarms_json(const node_alarm *list, size_t count) {
+json_t *alarms_json(const node_alarm *list, size_t count, alarm_kinds kinds) {
         json_t *all = json_array();
         for (size_t i = 0; i < count; i++)
-                if (list[i].raised)
+                if (list[i].raised && (kinds & (list[i].is_notice ? ALARMS_NOTICES : ALARMS_PROBLEMS)) != 0)
                         (void) json_array_append_new(
                                 all, json_pack("{s:s, s:s, s:s, s:s, s:b}", "name", list[i].name, "level",
                                                alarm_level_text(list[i].level), "text",

@@ -10,7 +10,7 @@
 #include "base/health.h"
 #include "tls/tls.h"
 
-enum { ALARMS_MAX = 48, ALARM_TEXT_BYTES = 320 };
+enum { ALARMS_MAX = 56, ALARM_TEXT_BYTES = 320 };
 
 typedef struct node_alarm {
         unsigned rank;           /* its place among those that are equally bad */
@@ -18,6 +18,7 @@ typedef struct node_alarm {
         const char *problem;     /* a few words, the same each time */
         const char *remedy;      /* what to do */
         bool of_cluster;         /* all nodes say so: it is told once */
+        bool is_notice;          /* it reports a past event, so health checks must not fail because of it */
         bool raised;
         rq_health level;         /* as it is now; else what it usually is */
         char text[ALARM_TEXT_BYTES]; /* what is so, with its figures */
@@ -57,6 +58,8 @@ typedef struct alarm_description {
 bool alarm_describe(size_t index, alarm_description *ret_description);
 
 const char *alarm_level_text(rq_health level);
-json_t *alarms_json(const node_alarm *list, size_t count); /* those that are raised */
+
+typedef enum alarm_kinds { ALARMS_PROBLEMS = 1, ALARMS_NOTICES = 2, ALARMS_ALL = 3 } alarm_kinds;
+json_t *alarms_json(const node_alarm *list, size_t count, alarm_kinds kinds); /* those that are raised */
 
 #endif

@@ -9,6 +9,7 @@
 
 #include "alarms/alarm_watch.h"
 #include "alarms/cluster_alarms.h"
+#include "api/damage_status.h"
 #include "api/database_request.h"
 #include "api/database_status.h"
 #include "api/familiar.h"
@@ -206,25 +207,13 @@ static void add_leader(json_t *store, const gateway *gw) {
         (void) json_object_set_new(store, "ready", json_boolean(view->known && view->ready));
 }
 
-/* The reader may not know the name of every database. */
-static void hide_scrubbed_name(json_t *store, const exchange *ex) {
-        json_t *scrub = json_copy(json_object_get(store, "scrub"));
-        const char *name = json_string_value(json_object_get(scrub, "database"));
-        const uint64_t id = (uint64_t) json_integer_value(json_object_get(scrub, "database_id"));
-        if (name != NULL && name[0] != '\0' && !permit_sees_name(ex, id, name))
-                set_text(scrub, "database", "");
-        (void) json_object_del(scrub, "database_id");
-        if (json_object_set_new(store, "scrub", scrub) < 0)
-                (void) json_object_del(store, "scrub");
-}
-
 static void add_store(json_t *root, const exchange *ex) {
         const gateway *gw = ex->gw;
         json_t *store = add_object(root, "store"), *extensions;
 
         merge_document(store, root, "consensus", documents_of(ex, DOCUMENT_OF_CONSENSUS));
         merge_document(store, root, "store", documents_of(ex, DOCUMENT_OF_STORE));
-        hide_scrubbed_name(store, ex);
+        damage_status_restrict(ex, store);
         const bool is_described = database_status_select(ex, store);
         /* The value that this gateway applies to transactions. */
         (void) json_object_set_new(json_object_get(store, "settings"), setting_table[DB_SETTING_CONCURRENT].name,
@@ -305,11 +294,12 @@ static void add_alarms(json_t *root, const exchange *ex) {
         node_alarm list[ALARMS_MAX], by_id[ALARMS_MAX];
         const size_t count = alarm_watch_judge(ex, (alarm_reader) { may_know, ex }, list),
                      by_id_count = alarm_watch_judge(ex, (alarm_reader) {0}, by_id);
-        json_t *own = alarms_json(list, count),
-               *all = cluster_alarms(own, ex->gw->config->node_id,
+        json_auto_t *own = alarms_json(list, count, ALARMS_ALL);
+        json_t *all = cluster_alarms(own, ex->gw->config->node_id,
                                      json_object_get(documents_of(ex, DOCUMENT_OF_CONSENSUS), "nodes"));
         cluster_alarms_name_databases(all, list, by_id, count < by_id_count ? count : by_id_count);
-        (void) json_object_set_new(root, "alarms", own);
+        (void) json_object_set_new(root, "alarms", alarms_json(list, count, ALARMS_PROBLEMS));
+        (void) json_object_set_new(root, "notices", alarms_json(list, count, ALARMS_NOTICES));
         (void) json_object_set_new(root, "cluster_alarms", all);
         set_text(root, "settings_for_restart", alarm_watch_changed_settings(ex->gw));
 }
@@ -337,8 +327,15 @@ static void respond(exchange *ex) {
         api_answer_tree(ex, found != NULL ? found : nothing, JSON_ENCODE_ANY | JSON_SORT_KEYS);
 }
 
-/* A tenant gets only the fields that clients need to connect. None comes from the services' documents, so no new field
- * can leak. rqsql recognizes rq by `services`. */
+/* Clients read the status to connect. That must not wait for the store, so a tenant has to ask for this member. */
+static bool asks_for_damage(const exchange *ex) {
+        rq_bytes key = ex->params.key;
+        return ex->params.has_key && rq_bytes_equal(field_take(&key, '.'), rq_bytes_text("store")) &&
+               rq_bytes_equal(field_take(&key, '.'), rq_bytes_text("damage")) && damage_status_may_see(ex);
+}
+
+/* A tenant gets only the fields that clients need to connect, and the damage of its database. Each is picked by name,
+ * so no new field can leak. rqsql recognizes rq by `services`. */
 static void respond_to_tenant(exchange *ex) {
         json_auto_t *root = json_pack("{s:b,s:{s:s}}", "reduced", true, "build", "version", RQ_VERSION);
         json_t *store = add_object(root, "store");
@@ -346,6 +343,8 @@ static void respond_to_tenant(exchange *ex) {
         if (ex->params.database_name.size > 0)
                 set_text(store, "database_name", database_request_name(ex));
         add_links(add_object(root, "services"), ex->gw);
+        if (asks_for_damage(ex))
+                (void) json_object_set_new(store, "damage", damage_status_for_tenant(ex));
 
         json_t *found = ex->params.has_key ? find_key(root, ex->params.key) : root;
         if (found != NULL) {
@@ -359,10 +358,12 @@ static void respond_to_tenant(exchange *ex) {
 static void on_documents(exchange *ex) { database_status_await(ex, respond); }
 
 static void complete(exchange *ex) {
-        if (permit_is_tenant(ex))
-                respond_to_tenant(ex);
-        else
+        if (!permit_is_tenant(ex))
                 database_status_ask(ex, on_documents);
+        else if (asks_for_damage(ex))
+                documents_ask(ex, DOCUMENT_OF_STORE | DOCUMENT_FIGURES, respond_to_tenant);
+        else
+                respond_to_tenant(ex);
 }
 
 const endpoint_functions status_endpoint = { .begin = begin, .complete = complete };

@@ -98,6 +98,19 @@
         X(rq_database_busy_seconds_total, COUNTER, "database",                                                         \
           "Time that the database's statements, loads and backups spent in rq-consensus and rq-store, including "      \
           "waits. Its rate is the average number in progress. A statement counts only when it ends")                   \
+        GROUP("Damage and repairs")                                                                                    \
+        X(rq_damaged_databases, GAUGE, "", "Databases that are damaged on this node now")                              \
+        X(rq_database_damage_found_total, COUNTER, "database",                                                         \
+          "Times that this node has found the database damaged. It survives restarts. Reported after the first time")  \
+        X(rq_database_repairs_total, COUNTER, "database",                                                              \
+          "Repairs of the database on this node. It survives restarts. Reported once damage has been found")           \
+        X(rq_database_last_repair_time_seconds, GAUGE, "database",                                                     \
+          "Unix time of the last repair of the database on this node. Reported after the first one")                   \
+        X(rq_scrub_interval_seconds, GAUGE, "", "The value of -scrub-interval. 0 means that the scrub is off")         \
+        X(rq_scrub_age_seconds, GAUGE, "",                                                                             \
+          "Time since the last complete pass of the scrub ended. Reported after the first one")                        \
+        X(rq_scrub_skipped_databases, GAUGE, "",                                                                       \
+          "Databases that the last complete pass of the scrub could not check. Reported after the first one")          \
         GROUP("Backups")                                                                                               \
         X(rq_last_backup_time_seconds, GAUGE, "",                                                                      \
           "Unix time of the last complete download of /db/backup or /backup. Reported after the first one")            \

@@ -1,5 +1,6 @@
 #include "figures/node_figures.h"
 
+#include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -93,6 +94,10 @@ static const row rows[] = {
           .labelled = "transactions" },
         { METRIC_rq_store_checkpoints_total, .source = STORE, .path = "checkpoints.count" },
         { METRIC_rq_store_checkpoint_last_seconds, .source = STORE, .path = "checkpoints.last_us", .scale = 1e-6 },
+        { METRIC_rq_damaged_databases, .source = STORE, .path = "repairs.damaged" },
+        { METRIC_rq_scrub_interval_seconds, .source = STORE, .path = "scrub.interval_seconds" },
+        { METRIC_rq_scrub_age_seconds, .source = STORE, .path = "scrub.age_seconds" },
+        { METRIC_rq_scrub_skipped_databases, .source = STORE, .path = "scrub.skipped_databases" },
         { METRIC_rq_backup_lag_seconds, .source = BACKUP, .path = "auto_backups.lag_seconds" },
         { METRIC_rq_backup_lag_entries, .source = BACKUP, .path = "auto_backups.lag_entries" },
         { METRIC_rq_backup_uploads_total, .source = BACKUP, .path = "uploader.num_uploads_ok" },
@@ -356,6 +361,39 @@ static void put_databases(const exchange *ex, figure_writer *w) {
         }
 }
 
+/* An alert must fire for any reader, so a database that it may not know has its id as the label. So has a dropped one,
+ * whose name another may have taken. */
+static figure_labels label_of_note(const exchange *ex, const json_t *note, char text[static 32]) {
+        const uint64_t id = (uint64_t) json_integer_value(json_object_get(note, "id"));
+        const char *name = json_string_value(json_object_get(note, "name"));
+        const bool is_named = name != NULL && name[0] != '\0' && json_object_get(note, "dropped") == NULL &&
+                              (id == 0 || permit_sees_name(ex, id, name));
+        (void) snprintf(text, 32, "id %" PRIu64, id);
+        return labelled("database", is_named ? name : text);
+}
+
+static void put_repairs(const exchange *ex, figure_writer *w) {
+        static const struct { metric_id metric; const char *path; double divisor; } figures[] = {
+                { METRIC_rq_database_damage_found_total, "found", 1 },
+                { METRIC_rq_database_repairs_total, "repaired", 1 },
+                { METRIC_rq_database_last_repair_time_seconds, "last_repair.timestamp", 1000 },
+        };
+        json_t *notes = json_find(documents_of(ex, DOCUMENT_OF_STORE), "repairs.databases"), *note;
+        for (size_t k = 0, i; k < sizeof figures / sizeof figures[0]; k++) {
+                bool has_begun = false;
+                json_array_foreach(notes, i, note) {
+                        const json_t *figure = json_find(note, figures[k].path);
+                        char text[32];
+                        if (figure == NULL)
+                                continue;
+                        if (!has_begun)
+                                begin(w, figures[k].metric);
+                        has_begun = true;
+                        w->value(w, label_of_note(ex, note, text), json_number_value(figure) / figures[k].divisor);
+                }
+        }
+}
+
 void node_figures_write(const exchange *ex, figure_writer *w) {
         json_t *own = json_pack("{s:o}", "process", json_process());
         json_t *of_cdc = ex->gw->config->sends_changes ? run_file_json(ex->gw->run_dir_fd, "cdc.json") : NULL;
@@ -377,4 +415,5 @@ void node_figures_write(const exchange *ex, figure_writer *w) {
         put_answers(&ex->gw->metrics, w);
         put_statements(&ex->gw->metrics, w);
         put_databases(ex, w);
+        put_repairs(ex, w);
 }

@@ -36,8 +36,7 @@ const char *size_text(uint64_t bytes, char text[static SIZE_TEXT_BYTES]) {
         return text;
 }
 
-/* UTC, like the other times of rqctl status. False: there is no such time. */
-static bool time_text(const json_value *ms, char text[static TEXT_BYTES]) {
+bool time_text(const json_value *ms, char text[static TEXT_BYTES]) {
         const time_t seconds = (time_t) (document_number(ms) / 1000);
         struct tm utc;
         return seconds > 0 && gmtime_r(&seconds, &utc) != NULL &&

@@ -20,4 +20,7 @@ enum { SIZE_TEXT_BYTES = 32 };
 /* In powers of 1000, as the column `database` of rqctl status has it. Returns text. */
 const char *size_text(uint64_t bytes, char text[static SIZE_TEXT_BYTES]);
 
+/* In UTC, like the other times of rqctl status. False: there is no such time. */
+bool time_text(const json_value *ms, char text[static SIZE_TEXT_BYTES]);
+
 #endif

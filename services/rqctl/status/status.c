@@ -9,6 +9,7 @@
 #include "base/json_text.h"
 #include "client/session/other_databases.h"
 #include "client/show/text.h"
+#include "status/damage.h"
 #include "status/disk_use.h"
 #include "status/replicas.h"
 #include "status/tasks.h"
@@ -21,7 +22,7 @@ typedef struct view {
         rq_buf rows;      /* as JSON, with commas between them */
         rq_buf critical, warnings; /* what is wrong: a line each, and one with what to do */
         rq_buf silent;    /* likewise, nodes that don't answer. They come last: the others say what follows from it */
-        rq_buf notices;   /* likewise, warnings about read replicas, which don't change the exit status */
+        rq_buf notices;   /* likewise, warnings about read replicas and repairs, which don't change the exit status */
         rq_buf restarts;  /* nodes with settings that wait for a restart: a line each */
         rq_buf priorities; /* of the voters, and why the preferred one does not lead */
         rq_buf told;      /* names of the cluster's alarms that were shown already, with a blank behind each */
@@ -39,6 +40,7 @@ typedef struct view {
         name_list switches; /* of the catalog, that are on in the selected database */
         bool has_indirect;  /* a reachable node could not be asked for its own status */
         disk_use disk;
+        damage_view damage;
         replicas replicas;
 } view;
 
@@ -147,7 +149,20 @@ static rq_buf *list_for(view *v, const json_value *alarm, speaker from) {
             (from != SPEAKER_VOTER && document_is_true(json_member(alarm, "of_cluster"))) ||
             (from == SPEAKER_OTHER_REPLICA && document_is(name, "not_ready")))
                 return NULL;
+        if (document_is(name, "database_repaired"))
+                return &v->notices;
         return document_is(json_member(alarm, "level"), "critical") ? &v->critical : &v->warnings;
+}
+
+static void note_alarms(view *v, const json_value *node, const json_value *first, speaker from) {
+        for (const json_value *a = first; a != NULL; a = a->next) {
+                const json_value *text = json_member(a, "text"), *remedy = json_member(a, "remedy");
+                rq_buf *list = list_for(v, a, from);
+                if (list == NULL || is_told(v, a))
+                        continue;
+                complain(v, list, document_is_true(json_member(a, "of_cluster")) ? NULL : node,
+                         text != NULL ? text->text : (rq_bytes) {0}, remedy != NULL ? remedy->text : (rq_bytes) {0});
+        }
 }
 
 /* Notes the alarms of a node. A node of version 0.2 has no list of them, and only says whether it is ready. */
@@ -160,14 +175,8 @@ static void look_for_problems(view *v, const json_value *node, const json_value 
                                      (const char *) settings->text.data);
         if (alarms == NULL && !document_is_true(document_find(status, "store.ready")))
                 complain(v, &v->critical, node, rq_bytes_text("not ready"), (rq_bytes) {0});
-        for (const json_value *a = alarms != NULL ? alarms->first : NULL; a != NULL; a = a->next) {
-                const json_value *text = json_member(a, "text"), *remedy = json_member(a, "remedy");
-                rq_buf *list = list_for(v, a, from);
-                if (list == NULL || is_told(v, a))
-                        continue;
-                complain(v, list, document_is_true(json_member(a, "of_cluster")) ? NULL : node,
-                         text != NULL ? text->text : (rq_bytes) {0}, remedy != NULL ? remedy->text : (rq_bytes) {0});
-        }
+        note_alarms(v, node, document_first(status, "alarms"), from);
+        note_alarms(v, node, document_first(status, "notices"), from);
 }
 
 /* Puts the names of a node's own alarms, the worst first. otherwise: only the worst, in words, or this text if there
@@ -288,6 +297,9 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
                 const json_value *count = document_find(status, "store.databases.count"),
                                  zero = { .kind = JSON_NUMBER, .text = rq_bytes_text("0") };
                 cell_put(&row, count == NULL && status != NULL ? &zero : count);
+                damage_put_cells(&row, status);
+        } else if (json_member(node, "id") != NULL) {
+                damage_note(&v->damage, json_member(node, "id")->text, status);
         }
         (void) rq_buf_append_text(&row, "]");
         (void) rq_buf_append_text(&v->rows, v->rows.size > 0 ? "," : "");
@@ -384,7 +396,7 @@ static void look_at_replica(view *v, const json_value *node, const json_value *l
                 name_list_add(&r->offline, id->text);
         r->unasked += status == NULL && state != REPLICA_OFFLINE;
         const bool is_notable = differs(v, node, seen) || state == REPLICA_OFFLINE || state == REPLICA_LAGGING ||
-                                document_first(said, "alarms") != NULL;
+                                document_first(said, "alarms") != NULL || document_first(said, "notices") != NULL;
         if (is_notable || r->count <= REPLICAS_LISTED_MAX || v->c->s.style.form == ROWS_JSON)
                 add_row(v, node, seen, status, replica_state_text(state));
         else
@@ -539,7 +551,7 @@ static void show(view *v) {
         table_show(v->c,
                    all ? "[\"node\",\"role\",\"address\",\"version\",\"entry\",\"behind\",\"database\",\"content\","
                          "\"disk_free\",\"last_backup\",\"state\",\"alarms\",\"settings_for_restart\","
-                         "\"named_databases\"]"
+                         "\"named_databases\"," DAMAGE_COLUMNS "]"
                        : "[\"node\",\"role\",\"address\",\"behind\",\"database\",\"free\",\"state\"]",
                    rq_buf_bytes(&v->rows));
         if (!all)
@@ -553,6 +565,7 @@ static void show(view *v) {
                                v->backup);
         if (!all)
                 show_restorable(v);
+        damage_show(&v->damage, s->out);
         if (!all)
                 show_databases(v);
         if (!all)
@@ -667,6 +680,7 @@ static void look(control *c) {
         rq_buf_done(&v.priorities);
         rq_buf_done(&v.restarts);
         rq_buf_done(&v.disk.text);
+        damage_done(&v.damage);
 }
 
 void control_status(control *c, int count, char **words) {

@@ -57,5 +57,9 @@ bool repairs_are_stuck(const repairs *r);
 rq_err repairs_describe(const repairs *r, rq_buf *out);
 /* The member `repairs` of /status. NULL: out of memory. */
 json_t *repairs_status(const repairs *r);
+/* The member `damage` of /status, which describes one database. NULL: out of memory. */
+json_t *repairs_status_of(const repairs *r, uint64_t number);
+/* Visits the databases that were repaired in the last 6 hours. */
+void repairs_visit_recent(const repairs *r, void (*visit)(void *arg, uint64_t number), void *arg);
 
 #endif

@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 
 enum { LISTED_MAX = 20, STOPPED_MAX = 32 };
+#define RECENT_US (UINT64_C(6) * 3600 * 1000 * 1000)
 
 /* Each note is a RepairState of its own. A receiver merges them. */
 static rq_err describe_note(const repairs *r, const repair_note *note, size_t *stopped_count, rq_buf *out) {
@@ -65,6 +67,9 @@ static json_t *note_json(const repairs *r, const repair_note *note) {
                               (json_int_t) (note->found_us / 1000), "found", (json_int_t) note->found_count,
                               "repaired", (json_int_t) note->repair_count, "problem",
                               json_string(d != NULL ? unless_empty(d->problem) : NULL));
+        const catalog_entry *entry = registry_entry(r->registry, note->database);
+        if (entry != NULL && entry->state == DATABASE_DROPPED)
+                (void) json_object_set_new(o, "dropped", json_true());
         if (note->repair_count > 0)
                 (void) json_object_set_new(
                         o, "last_repair",
@@ -74,12 +79,32 @@ static json_t *note_json(const repairs *r, const repair_note *note) {
         return o;
 }
 
+json_t *repairs_status_of(const repairs *r, uint64_t number) {
+        const repair_note *note = note_of(r, number);
+        return note != NULL ? note_json(r, note) : json_pack("{s:s}", "state", "none");
+}
+
+/* A clock that was set far back must not prolong the time. */
+void repairs_visit_recent(const repairs *r, void (*visit)(void *arg, uint64_t number), void *arg) {
+        const uint64_t now_us = rq_clock_wall_us();
+        for (size_t i = 0; i < repair_notes_count(&r->notes); i++) {
+                const repair_note *note = &repair_notes_of(&r->notes)[i];
+                if (note->repair_count > 0 && now_us < note->repaired_us + RECENT_US &&
+                    note->repaired_us < now_us + RECENT_US)
+                        visit(arg, note->database);
+        }
+}
+
+static uint64_t latest_us(const repair_note *note) {
+        return note->repaired_us > note->found_us ? note->repaired_us : note->found_us;
+}
+
 /* Damaged ones first, and then the latest. */
 static int by_urgency(const void *a, const void *b) {
         const repair_note *x = *(const repair_note *const *) a, *y = *(const repair_note *const *) b;
         if (x->is_damaged != y->is_damaged)
                 return x->is_damaged ? -1 : 1;
-        return (x->found_us < y->found_us) - (x->found_us > y->found_us);
+        return (latest_us(x) < latest_us(y)) - (latest_us(x) > latest_us(y));
 }
 
 json_t *repairs_status(const repairs *r) {

@@ -83,9 +83,9 @@ static void leave(scrub *s, rq_err skipped) {
         if (s->current.job != NULL)
                 result = scrub_job_end(RQ_TAKE(s->current.job, NULL));
         else if (skipped != RQ_ECANCELED)
-                result.progress = scrub_progress_after_database(s->pass);
+                result.progress = scrub_progress_after_database(s->pass, scrub_has_skipped(skipped));
         registry_release(&s->current.use);
-        if (result.error < 0 && result.error != RQ_ECANCELED && result.error != RQ_ECORRUPT)
+        if (scrub_has_skipped(result.error))
                 rq_log_warning("Cannot scrub the database \"%s\": %s. The next pass tries again",
                                name_of(s, s->current.number), rq_err_text(result.error));
         if (s->current.is_urgent) {
@@ -186,11 +186,13 @@ static bool is_pass_due(const scrub *s) {
 static void continue_pass(scrub *s) {
         if (!s->pass.is_running)
                 s->pass = (scrub_progress) { .began_us = rq_clock_wall_us(), .completed_us = s->pass.completed_us,
+                                             .completed_skipped_count = s->pass.completed_skipped_count,
                                              .page = 1, .is_running = true };
         const uint64_t number = next_database(s, s->pass.database);
         if (number == UINT64_MAX) {
                 s->pass.is_running = false;
                 s->pass.completed_us = rq_clock_wall_us();
+                s->pass.completed_skipped_count = s->pass.skipped_count;
                 (void) scrub_file_write(s->store_fd, &s->pass);
                 rq_log_info("The scrub has finished a pass over %" PRIu64 " pages", s->pass.pages);
                 return;
@@ -284,6 +286,7 @@ json_t *scrub_json(const scrub *s) {
         if (completed_us == 0 || gmtime_r(&completed, &tm) == NULL || strftime(text, sizeof text, "%FT%TZ", &tm) == 0)
                 return o;
         (void) json_object_set_new(o, "last_completed", json_string(text));
+        (void) json_object_set_new(o, "skipped_databases", json_integer(s->pass.completed_skipped_count));
         (void) json_object_set_new(o, "age_seconds",
                                    json_integer(now_us > completed_us ? (json_int_t) (now_us - completed_us) / SECOND_US
                                                                       : 0));

@@ -28,7 +28,8 @@ scrub_progress scrub_file_read(int store_fd) {
         return (scrub_progress) {
                 .began_us = rq_get_u64(bytes + 16), .completed_us = rq_get_u64(bytes + 24),
                 .pages = rq_get_u64(bytes + 32), .database = rq_get_u64(bytes + 40), .page = rq_get_u32(bytes + 48),
-                .is_running = rq_get_u32(bytes + 52) != 0,
+                .is_running = rq_get_u32(bytes + 52) != 0, .skipped_count = rq_get_u32(bytes + 56),
+                .completed_skipped_count = rq_get_u32(bytes + 60),
         };
 }
 
@@ -43,6 +44,8 @@ rq_err scrub_file_write(int store_fd, const scrub_progress *progress) {
         rq_put_u64(bytes + 40, progress->database);
         rq_put_u32(bytes + 48, progress->page);
         rq_put_u32(bytes + 52, progress->is_running);
+        rq_put_u32(bytes + 56, progress->skipped_count);
+        rq_put_u32(bytes + 60, progress->completed_skipped_count);
         rq_put_u32(bytes + 12, checksum_of(bytes));
         RQ_CLEANUP(rq_closep) int fd = io->open(io->context, store_fd, SCRUB_FILE_NAME, O_RDWR | O_CREAT);
         return fd < 0 ? files_io_error(errno) : files_io_write_at(io, fd, bytes, sizeof bytes, 0);

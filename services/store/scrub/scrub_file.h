@@ -10,7 +10,7 @@
 
 #define SCRUB_FILE_NAME "scrub"
 
-enum { SCRUB_FILE_BYTES = 56 };
+enum { SCRUB_FILE_BYTES = 64 };
 
 /* {0}: there has been no pass. */
 typedef struct scrub_progress {
@@ -20,9 +20,17 @@ typedef struct scrub_progress {
         uint64_t database;     /* the lowest number that it has yet to finish */
         uint32_t page;         /* where it continues in that database; 0: at the check of its structure */
         bool is_running;
+        uint32_t skipped_count;           /* databases that the latest pass could not check */
+        uint32_t completed_skipped_count; /* the same for the latest complete one */
 } scrub_progress;
 
-static inline scrub_progress scrub_progress_after_database(scrub_progress progress) {
+/* Whether a check that has ended with this result leaves the state of its database unknown. */
+static inline bool scrub_has_skipped(rq_err result) {
+        return result < 0 && result != RQ_ECANCELED && result != RQ_ECORRUPT;
+}
+
+static inline scrub_progress scrub_progress_after_database(scrub_progress progress, bool was_skipped) {
+        progress.skipped_count += was_skipped;
         progress.database++;
         progress.page = 1;
         return progress;

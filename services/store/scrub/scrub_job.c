@@ -90,7 +90,7 @@ static int on_progress(void *arg) {
 
 /* The check evaluates the schema's expressions. If one of them ends the process, the next run must not repeat that. */
 static rq_err check_structure(scrub_job *j) {
-        const scrub_progress next = scrub_progress_after_database(j->result.progress);
+        const scrub_progress next = scrub_progress_after_database(j->result.progress, true);
         files_stats before;
         files_stats_get(j->options.files, &before);
         j->written_bytes = before.written_bytes;
@@ -104,7 +104,8 @@ static void *run(void *arg) {
         j->rested_us = j->saved_us = rq_clock_mono_us();
         j->result.error = verify_pages(j) ?: check_structure(j);
         if (j->result.error != RQ_ECANCELED)
-                j->result.progress = scrub_progress_after_database(j->result.progress);
+                j->result.progress = scrub_progress_after_database(j->result.progress,
+                                                                   scrub_has_skipped(j->result.error));
         save(j, &j->result.progress);
         j->result.rest_us = owed_us(j);
         atomic_store(&j->is_done, true);

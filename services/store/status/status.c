@@ -414,14 +414,15 @@ static void on_faults(void *arg, uint64_t id, registry_faults faults) {
 }
 
 static void on_damaged(void *arg, uint64_t id) { add_affected(arg, "database_damaged", id); }
+static void on_repaired(void *arg, uint64_t id) { add_affected(arg, "database_repaired", id); }
 
-/* Which databases each alarm concerns. Empty if there is only the default database. */
+/* Which databases each alarm concerns. Without named databases, only the alarms about damage have a list. */
 static json_t *alarm_databases(const store *s) {
         affected a = { router_catalog(s->router), json_object() };
-        if (a.catalog->count > 0) {
+        if (a.catalog->count > 0)
                 registry_list_faults(s->registry, on_faults, &a);
-                repairs_visit_damaged(s->repairs, on_damaged, &a);
-        }
+        repairs_visit_damaged(s->repairs, on_damaged, &a);
+        repairs_visit_recent(s->repairs, on_repaired, &a);
         for (const catalog_entry *e = a.catalog->entries; e != NULL && e < a.catalog->entries + a.catalog->count; e++)
                 if (e->state == DATABASE_LIVE && size_limit_is_near(e->size_limit, e->bytes))
                         add_affected(&a, "database_near_limit", e->number);
@@ -431,8 +432,9 @@ static json_t *alarm_databases(const store *s) {
 /* What somebody must act on. */
 static json_t *alarms(const store *s, const apply_status *apply, const json_t *by_alarm) {
         const bool stuck = apply->condition == APPLY_STOPPED || apply->condition == APPLY_STUCK || s->all.stopped;
-        return json_pack("{s:b, s:b, s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
+        return json_pack("{s:b, s:b, s:b, s:b, s:b, s:b, s:b, s:b}", "database_disk_full", (int) s->disk_full,
                          "database_damaged", repairs_damaged_count(s->repairs) > 0,
+                         "database_repaired", json_object_get(by_alarm, "database_repaired") != NULL,
                          "database_near_limit", json_object_get(by_alarm, "database_near_limit") != NULL,
                          "apply_stopped", (int) stuck, "fork_disk_full", (int) s->all.fork_lacks_space,
                          "database_refused", s->misfit[0] != '\0', "database_blocked", s->all.blocked_count > 0);
@@ -579,6 +581,7 @@ char *status_json(store *s, bool only_figures, uint64_t named_number) {
         if (!only_figures)
                 add_state(o, s, &reading);
         add_figures(o, s, &apply);
+        (void) json_object_set_new(o, "damage", repairs_status_of(s->repairs, named_number));
         add_totals(o, s, &reading);
         add_database(o, s, s->db, &reading, only_figures);
         if (!only_figures && named_number != DEFAULT_DATABASE)

@@ -11,6 +11,7 @@ import collections
 import itertools
 import json
 import os
+import pathlib
 import random
 import re
 import sys
@@ -24,7 +25,9 @@ import cases
 import rqproxy
 from access import doors, harness, streams
 from access.harness import grant
-from cluster_nodes import document
+from cluster_nodes import document, wait_for
+from replication.database_repairs import flip
+from replication.database_snapshots import store_path
 
 SCHEMA = ["CREATE TABLE mine(id INTEGER PRIMARY KEY, v)",
           "CREATE TABLE secret(id INTEGER PRIMARY KEY AUTOINCREMENT, v)",
@@ -248,9 +251,38 @@ def a_reader_of_the_table_sees_differences(c):
             "only these differ: %s" % routes)
 
 
+def damage_of_a_hidden_database(c):
+    """Its name and the description of its damage need `select` on it. Its owner needs nothing else."""
+    root = harness.started(c, users=[harness.FILE_USERS[0], {"username": "*", "perms": ["ready"]}])
+    node, number = root.node, root.json("PUT", "/databases/classified")["id"]
+    root.json("PUT", "/databases/shop")
+    root.within("classified").sql("CREATE TABLE t(v)", "INSERT INTO t VALUES(1)")
+    watcher = root.member("watcher", grant("select", "shop"), permissions=["status"])
+    owner, neighbor = root.member("owner", grant("select", "classified")), root.member("neighbor", grant("select", "shop"))
+    partial = root.member("partial", grant("select", "classified", "t"))
+    node.stop()
+    flip(pathlib.Path(store_path(node, "databases", number)))
+    node.start()
+    node.wait_ready(60)
+    root.within("classified").request("POST", "/db/query", ["SELECT * FROM t"])
+    note = wait_for("the damage", 60, lambda: [d for d in root.json("GET", "/status?key=store.repairs")["databases"] if "problem" in d], 0.1)[0]
+
+    everything = b"".join(watcher.request("GET", path).body for path in ("/status", "/databases/shop/status", "/metrics", "/debug/vars")).decode()
+    c.check(not [text for text in ("classified", note["detail"], note["problem"]) if text in everything], "a reader of the status sees: " + everything)
+    c.check('rq_database_damage_found_total{database="id %d"} 1' % number in everything and "database id %d: damaged" % number in everything, "it sees the id")
+    c.check(b'rq_database_damage_found_total{database="classified"} 1' in root.request("GET", "/metrics").body, "an administrator sees the name")
+    key = "/status?key=store.damage"
+    own = owner.within("classified").json("GET", key)
+    c.check(own == {name: note[name] for name in ("state", "cause", "detail", "found_timestamp", "found", "repaired")}, "the owner sees %s" % own)
+    c.check(neighbor.within("shop").json("GET", key) == {"state": "none"}, "a neighbor sees its own database")
+    for who, path in ((neighbor.within("classified"), key), (neighbor, key), (partial.within("classified"), key), (owner.within("classified"), "/status?key=store.repairs")):
+        c.check(who.request("GET", path).status in (403, 404), "%s%s is refused" % (who.base, path))
+    c.check(b"page" not in watcher.within("classified").request("GET", key).body, "the permission status is not enough")
+
+
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--steps", type=int, default=600)
-    sys.exit(cases.main([hidden_rows_of_the_default_database, hidden_rows_of_a_named_database, a_reader_of_the_table_sees_differences],
-                        cases.Case, parser.parse_args()))
+    sys.exit(cases.main([hidden_rows_of_the_default_database, hidden_rows_of_a_named_database, a_reader_of_the_table_sees_differences,
+                         damage_of_a_hidden_database], cases.Case, parser.parse_args()))

@@ -256,6 +256,8 @@ def metrics_text(response):
                  "rq_peer_is_replica", "rq_peer_silence_seconds"} | {name for name in listed if name.startswith(("rq_backup_", "rq_cdc_", "rq_changes_"))} # auto_backup.py, cdc.py and subscribers.py look for these
     sometimes |= {"rq_one_disk_since_seconds", "rq_witness_log_bytes", "rq_witness_log_limit_bytes"} # only in a cluster with a witness
     sometimes |= {"rq_named_databases", "rq_named_databases_size_bytes"} # only once a named database has been created
+    sometimes |= {"rq_database_damage_found_total", "rq_database_repairs_total", "rq_database_last_repair_time_seconds", "rq_scrub_age_seconds",
+                  "rq_scrub_skipped_databases"} # damage_reports.py looks for these
     missing = listed - set(values) - sometimes
     if missing:
         return f"lacks {sorted(missing)}"

@@ -242,3 +242,66 @@ tests:
             exp_annotations:
               summary: "50% of the reads on a fail"
               description: "`rq_store_errors_total` says with what. For sql, the statements of a program don't fit the tables."
+
+  # On a, the series appears with the first repair, and no scrape sees the damage. On b, it lasts. On c, one scrape sees it.
+  - interval: 1m
+    input_series:
+      - {series: 'rq_database_last_repair_time_seconds{database="shop", instance="a"}', values: '_x10 590x400'}
+      - {series: 'rq_alarm_raised{alarm="database_repaired", level="warning", instance="a"}', values: '_x10 1x360'}
+      - {series: 'rq_alarm_raised{alarm="database_damaged", level="critical", problem="it is damaged", remedy="wait", instance="b"}', values: '_x5 1x20'}
+      - {series: 'rq_alarm_raised{alarm="database_damaged", level="critical", problem="it is damaged", remedy="wait", instance="c"}', values: '_x10 1 stale'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RqDatabaseRepaired, exp_alerts: []}
+      - eval_time: 10m
+        alertname: RqDatabaseRepaired
+        exp_alerts:
+          - exp_labels: {severity: warning, database: shop, instance: a}
+            exp_annotations:
+              summary: "The database shop was damaged on a, and has been repaired"
+              description: "The data is intact again, but the machine may be failing. `rqctl status` shows the cause. Check the disk and memory, and `journalctl -k`."
+      - {eval_time: 380m, alertname: RqDatabaseRepaired, exp_alerts: []}
+      - {eval_time: 60m, alertname: RqWarning, exp_alerts: []}
+      - eval_time: 11m
+        alertname: RqAlarm
+        exp_alerts:
+          - exp_labels: {severity: critical, alarm: database_damaged, level: critical, problem: it is damaged, remedy: wait, instance: b}
+            exp_annotations:
+              summary: "b: it is damaged"
+              description: "What to do: wait. `rqctl status` says more."
+
+  - interval: 5m
+    input_series:
+      - {series: 'rq_scrub_interval_seconds{instance="late"}', values: '86400x90'}
+      - {series: 'rq_scrub_age_seconds{instance="late"}', values: '260000+300x90'}
+      - {series: 'rq_scrub_interval_seconds{instance="never"}', values: '86400x90'}
+      - {series: 'rq_start_time_seconds{instance="never"}', values: '-260000x90'}
+      - {series: 'rq_scrub_interval_seconds{instance="new"}', values: '86400x90'}
+      - {series: 'rq_start_time_seconds{instance="new"}', values: '0x90'}
+      - {series: 'rq_scrub_interval_seconds{instance="off"}', values: '0x90'}
+      - {series: 'rq_scrub_age_seconds{instance="off"}', values: '900000+300x90'}
+      - {series: 'rq_scrub_skipped_databases{instance="off"}', values: '1x90'}
+      - {series: 'rq_scrub_interval_seconds{instance="on time"}', values: '86400x90'}
+      - {series: 'rq_start_time_seconds{instance="on time"}', values: '-900000x90'}
+      - {series: 'rq_scrub_age_seconds{instance="on time"}', values: '0+300x90'}
+      - {series: 'rq_scrub_skipped_databases{instance="on time"}', values: '0x5 2x85'}
+    alert_rule_test:
+      - {eval_time: 5h, alertname: RqScrubOverdue, exp_alerts: []}
+      - eval_time: 7h
+        alertname: RqScrubOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: late}
+            exp_annotations:
+              summary: "The scrub of late is overdue"
+              description: &overdue "Damage in data that no query reads stays unnoticed. `/status?key=store.scrub` shows the progress. If a pass needs this long, raise `-scrub-interval`."
+          - exp_labels: {severity: warning, instance: never}
+            exp_annotations:
+              summary: "The scrub of never is overdue"
+              description: *overdue
+      - {eval_time: 10m, alertname: RqScrubIncomplete, exp_alerts: []}
+      - eval_time: 1h
+        alertname: RqScrubIncomplete
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: on time}
+            exp_annotations:
+              summary: "The last scrub of on time could not check 2 of its databases"
+              description: "`journalctl -t rq-store -p warning` names each database and the cause, usually a lack of disk space. The next pass tries again."

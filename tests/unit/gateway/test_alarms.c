@@ -52,7 +52,7 @@ static void a_healthy_node(void **state) {
                       (alarm_facts) { .ready = true, .valid_from_s = NOW - DAY, .expires_s = NOW + 300 * DAY });
         assert_int_equal(j.raised, 0);
         assert_true(j.count > 8);
-        json_t *json = alarms_json(j.list, j.count);
+        json_t *json = alarms_json(j.list, j.count, ALARMS_ALL);
         assert_int_equal(json_array_size(json), 0);
         json_decref(json);
 }
@@ -69,7 +69,7 @@ static void the_worst_is_first(void **state) {
         expect(&j, 3, "disk_low", RQ_HEALTH_WARNING, "the log disk is nearly full: 286 MiB free");
         expect(&j, 4, "backup_failed", RQ_HEALTH_WARNING, "the last automatic backup failed: no such bucket");
         assert_int_equal(j.raised, 5); /* that it isn't ready follows from the first */
-        json_t *json = alarms_json(j.list, j.count), *first = json_array_get(json, 0);
+        json_t *json = alarms_json(j.list, j.count, ALARMS_ALL), *first = json_array_get(json, 0);
         assert_int_equal(json_array_size(json), 5);
         assert_string_equal(json_string_value(json_object_get(first, "level")), "critical");
         json_decref(json);
@@ -238,7 +238,7 @@ static void names_of_databases(void **state) {
                "databases default, shop, id 7, id 9 and 8 more: a log entry cannot be applied");
         expect(&by_id, 0, "apply_stopped", RQ_HEALTH_CRITICAL,
                "databases default, id 5, id 7, id 9 and 8 more: a log entry cannot be applied");
-        json_t *of_members = alarms_json(by_id.list, by_id.count);
+        json_t *of_members = alarms_json(by_id.list, by_id.count, ALARMS_ALL);
         cluster_alarms_name_databases(of_members, named.list, by_id.list, named.count);
         assert_string_equal(json_string_value(json_object_get(json_array_get(of_members, 0), "text")),
                             named.list[0].text);

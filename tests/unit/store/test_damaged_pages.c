@@ -246,7 +246,8 @@ static void test_the_file_of_the_scrub(void **state) {
         const int dir_fd = ((bed *) *state)->bench->dir_fd;
         const scrub_progress sample = { .began_us = UINT64_C(1700000000123456),
                                         .completed_us = UINT64_C(1699990000654321), .pages = 123456789012,
-                                        .database = 4711, .page = 513, .is_running = true };
+                                        .database = 4711, .page = 513, .is_running = true, .skipped_count = 2,
+                                        .completed_skipped_count = 3 };
         uint8_t bytes[SCRUB_FILE_BYTES + 1], golden[SCRUB_FILE_BYTES + 1];
         assert_int_equal(scrub_file_read(dir_fd).began_us, 0);
         assert_int_equal(scrub_file_write(dir_fd, &sample), RQ_OK);
@@ -258,7 +259,8 @@ static void test_the_file_of_the_scrub(void **state) {
 
         const scrub_progress found = scrub_file_read(dir_fd);
         assert_true(found.began_us == sample.began_us && found.completed_us == sample.completed_us &&
-                    found.pages == sample.pages && found.database == 4711 && found.page == 513 && found.is_running);
+                    found.pages == sample.pages && found.database == 4711 && found.page == 513 && found.is_running &&
+                    found.skipped_count == 2 && found.completed_skipped_count == 3);
         for (off_t at = 0; at < SCRUB_FILE_BYTES; at++) {
                 assert_int_equal(pwrite(fd, &(uint8_t) { bytes[at] ^ 1 }, 1, at), 1);
                 assert_int_equal(scrub_file_read(dir_fd).began_us, 0);

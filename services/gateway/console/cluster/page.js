@@ -67,6 +67,14 @@ function diskUse(store) {
   ];
 }
 
+/** @param {any} scrub */
+function scrubText(scrub) {
+  if (!scrub) return "–";
+  if (scrub.interval_seconds === 0) return "turned off";
+  if (!scrub.last_completed) return "none yet";
+  return `${moment(scrub.last_completed)}${scrub.skipped_databases > 0 ? `, ${counted(scrub.skipped_databases, "database")} not checked` : ""}`;
+}
+
 /** A switch is a boolean, and a limit is in bytes. @param {boolean | number} value */
 function settingText(value) {
   if (typeof value === "boolean") return value ? "on" : "off";
@@ -151,7 +159,7 @@ class ClusterPage {
       ["Version", status.build?.version], ["Uptime", seconds((Date.parse(status.node?.current_time) - Date.parse(status.node?.start_time)) / 1000)],
       ["Free disk space", sqlite.disk ? `${bytes(sqlite.disk.free)} of ${bytes(sqlite.disk.size)}` : "–"],
       ["Applied", `${count(raft.applied_index ?? 0)} of ${count(raft.commit_index ?? 0)}`], ["Term", count(raft.term ?? 0)],
-      ["Last fsync", seconds((raft.log?.fsync_us_last ?? NaN) / 1e6)],
+      ["Last fsync", seconds((raft.log?.fsync_us_last ?? NaN) / 1e6)], ["Last complete scrub", scrubText(store.scrub)],
     ];
     fill(this.own, figures.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value ?? "–"))));
     this.lastBackup.textContent = lastBackupText(status);
