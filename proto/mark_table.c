@@ -110,6 +110,11 @@ static void evict(mark_table *t) {
         t->count--;
 }
 
+void mark_table_keep_last(mark_table *t) {
+        for (size_t i = 0; i < t->count; i++)
+                drop_oldest(&t->rows[i], t->rows[i].count - 1);
+}
+
 /* --- adding and reading ----------------------------------------------------------------------- */
 
 static mark_row *insert_row(mark_table *t, uint64_t database) {

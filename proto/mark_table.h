@@ -48,6 +48,8 @@ void mark_table_done(mark_table *t);
 void mark_table_add(mark_table *t, database_mark mark);
 /* Adds a database's current position, if that is beyond its marks. */
 void mark_table_advance(mark_table *t, database_mark mark);
+/* Drops all marks but the last of each database. */
+void mark_table_keep_last(mark_table *t);
 /* Lets cursors read all marks so far. */
 static inline void mark_table_seal(mark_table *t) { t->sealed = t->sequence; }
 

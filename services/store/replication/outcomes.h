@@ -24,7 +24,7 @@ void store_digested(store *s, digest_result *result);
 
 /* Whether this store has reported that mark, and of which database. *ret_is_content: as a digest. */
 bool outcomes_find(const store *s, outcome_mark own, uint64_t *ret_database, bool *ret_is_content);
-/* Withdraws the marks of a refuted database, and all digests. */
+/* Withdraws the marks of a refuted or replaced database, and all digests. */
 void outcomes_withdraw(store *s, uint64_t number);
 
 #endif

@@ -6,9 +6,11 @@ import itertools
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import sqlite3
+import subprocess
 import sys
 import tempfile
 import threading
@@ -23,6 +25,7 @@ from http_api.lifecycle import made
 from replication import database_snapshots
 from replication.bad_writes import fragile
 from replication.database_snapshots import LONG, SEEDED, Churn, content, store_path
+from replication.divergence import equal_everywhere
 from rqnode import HttpFailure
 
 DAMAGED = (503, "DATABASE_DAMAGED")
@@ -97,6 +100,13 @@ def files_with(node, text):
     return found
 
 
+def raft_bytes(nodes):
+    """What they have sent on their present connections to each other."""
+    ports = " or ".join("%s = :%s" % (end, node.raft_address().rpartition(":")[2]) for node in nodes for end in ("sport", "dport"))
+    listing = subprocess.run(["ss", "-Htin", "state", "established", "( %s )" % ports], capture_output=True, text=True, check=True)
+    return sum(map(int, re.findall(r"bytes_sent:(\d+)", listing.stdout)))
+
+
 class Writer(threading.Thread):
     """Inserts rows through one node, and counts those that it has acknowledged."""
 
@@ -138,11 +148,31 @@ class Case(database_snapshots.Case):
         self.check(not any(SEEDED in node.log() for node in nodes), "a snapshot has replaced all databases")
 
 
-def a_leader_repairs_one_database_among_many(c):
+def a_repair_among_many_transfers_little(c):
+    """All traffic between the nodes counts, until the copy is confirmed. The rows don't compress."""
+    cluster = c.tenants(["shop"], rows=300, value="randomblob(1000)")
+    leader, victim = led(cluster), cluster.followers()[0]
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda i: made(leader, "d%d" % i), range(c.args.databases)))
+    index = Base(leader, "shop").execute("INSERT INTO t(v) VALUES(1)", params="raft_index")["raft_index"]
+    summary(victim, "shop")
+    Base(victim).ask("POST", "/snapshot")
+    wait_for("the comparison", LONG, lambda: equal_everywhere(cluster, index - 1), 0.2)
+    path, before = directory(victim, "shop"), raft_bytes(cluster)
+    size = (path / "db.sqlite").stat().st_size
+    flip(path, "who")
+    read(victim, "shop", "SELECT * FROM who")
+    await_state(victim, "shop", "repaired")
+    wait_for("the copy to be confirmed", LONG, lambda: repairs(victim)["shop"]["last_repair"]["confirmed"], 0.2)
+    wait_for("the comparison", LONG, lambda: equal_everywhere(cluster, index - 1), 0.2)
+    sent = raft_bytes(cluster) - before
+    print("%d bytes were sent for a database of %d, among %d" % (sent, size, c.args.databases))
+    c.check(size // 2 < sent <= 2 * size + 1_000_000, "the transfer: %d bytes for %d" % (sent, size))
+
+
+def a_leader_repairs_one_database(c):
     cluster = c.tenants(["shop", "neighbor"], rows=5000)
     victim, other = cluster[0], cluster[1]
-    with ThreadPoolExecutor(8) as pool:
-        list(pool.map(lambda i: made(other, "d%d" % i), range(c.args.databases)))
     mistake = Base(other, "neighbor").execute("DELETE FROM who", params="raft_index")["raft_index"]
     path = damage(victim, "shop", lambda path: flip(path, "who"))
     lead(cluster, victim)
@@ -157,7 +187,6 @@ def a_leader_repairs_one_database_among_many(c):
     c.check(Base(victim, "shop").values("SELECT * FROM who") == ["secret-of-shop"], "the damaged row")
     c.check(led(cluster) is victim, "the leader has stayed")
     c.check(found["cause"] == "page" and found["last_repair"]["source"] in ("n2", "n3"), "the status: %s" % found)
-    print("%d bytes were received for a database of %d" % (found["last_repair"]["bytes"], size))
     c.check(0 < found["last_repair"]["bytes"] <= 2 * size, "the transfer: %s of %d bytes" % (found, size))
     c.check('The database "shop" was repaired' in victim.log() and (path / "aside/1/db.sqlite").exists(), "the log and the quarantine")
     c.check((directory(victim, "neighbor") / "db.sqlite").stat().st_ino == inode, "the neighbor's file has stayed")
@@ -382,7 +411,7 @@ if __name__ == "__main__":
     parser.add_argument("--databases", type=int, default=20)
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seed", type=int, default=1)
-    sys.exit(cases.main([a_leader_repairs_one_database_among_many, three_nodes_with_different_damage_all_heal,
+    sys.exit(cases.main([a_repair_among_many_transfers_little, a_leader_repairs_one_database, three_nodes_with_different_damage_all_heal,
                          the_default_database_is_repaired_by_itself, a_single_node_keeps_its_neighbors_without_the_default_database,
                          a_damaged_source_is_passed_over, a_large_repair_outlasts_kills,
                          repairs_during_forks_and_purges, a_second_divergence_stops_only_that_database, an_erasure_reaches_the_quarantine,
