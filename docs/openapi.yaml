@@ -2611,7 +2611,7 @@ paths:
         |---|---|
         | `majority`, in an entry of `differences` | Whether a majority of nodes agree. If false, `nodes` lists the nodes outside the largest group with identical data |
         | `more_differences` | Number of differing tables beyond the first 100 |
-        | `damaged` | One entry for each damaged copy of a database: `node`, `database` (its name, unless it is the default database), `database_id`, `cause` and `repair`. `repair` is `running`, `no_source` (no reachable node has an intact copy) or `disabled` (an operator must act) |
+        | `damaged` | One entry for each damaged copy of a database: `node`, `database` (its name, unless it is the default database), `database_id`, `cause` and `repair`. `repair` is `running`, `no_source` (no reachable node has an intact copy) or `disabled` (an operator must act). The name and the cause need `select` on the database |
         | `more_damaged` | Number of damaged copies beyond the first 100 |
         | `unread` | Number of database chunks that the responding node couldn't read |
       security: [{basic: [status]}, {token: [status]}]

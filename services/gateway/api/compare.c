@@ -2,11 +2,13 @@
  * node may be asked, and the same one for both. */
 #include <jansson.h>
 
+#include "api/damage_status.h"
 #include "cluster/documents.h"
 #include "request/endpoint.h"
 
 static void answer(exchange *ex) {
-        json_t *found = json_object_get(documents_of(ex, DOCUMENT_OF_CONSENSUS), "comparison");
+        json_auto_t *found = damage_status_restricted_comparison(
+                ex, json_object_get(documents_of(ex, DOCUMENT_OF_CONSENSUS), "comparison"));
         const bool was_started = http_conn_request(ex->conn)->method == METHOD_POST;
         if (found != NULL)
                 api_answer_tree(ex, found, JSON_REAL_PRECISION(6));

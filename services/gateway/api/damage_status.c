@@ -54,6 +54,29 @@ static json_t *restricted_repairs(const exchange *ex, json_t *original) {
         return repairs;
 }
 
+json_t *damage_status_restricted_comparison(const exchange *ex, json_t *original) {
+        static const char *const of_node[] = { "node", "database_id", "repair", NULL };
+        json_t *comparison = json_copy(original), *found;
+        if (json_object_get(original, "damaged") == NULL)
+                return comparison;
+        json_t *damaged = json_array();
+        json_auto_t *default_name = json_string(DEFAULT_DATABASE_NAME);
+        size_t i;
+        json_array_foreach(json_object_get(original, "damaged"), i, found) {
+                const json_t *id = json_object_get(found, "database_id");
+                const bool is_default = json_integer_value(id) == DEFAULT_DATABASE;
+                if (sees(ex, id, is_default ? default_name : json_object_get(found, "database"))) {
+                        (void) json_array_append(damaged, found);
+                        continue;
+                }
+                json_t *picked = pick(found, of_node);
+                (void) json_object_set_new(picked, "cause", json_string("the details need the privilege select on it"));
+                (void) json_array_append_new(damaged, picked);
+        }
+        replace(comparison, "damaged", damaged);
+        return comparison;
+}
+
 bool damage_status_may_see(const exchange *ex) {
         return permit_sees_name(ex, ex->params.database, database_request_name(ex));
 }
@@ -61,6 +84,7 @@ bool damage_status_may_see(const exchange *ex) {
 void damage_status_restrict(const exchange *ex, json_t *store) {
         replace(store, "scrub", restricted_scrub(ex, json_object_get(store, "scrub")));
         replace(store, "repairs", restricted_repairs(ex, json_object_get(store, "repairs")));
+        replace(store, "comparison", damage_status_restricted_comparison(ex, json_object_get(store, "comparison")));
         if (!damage_status_may_see(ex))
                 (void) json_object_del(store, "damage");
 }

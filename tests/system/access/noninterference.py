@@ -266,9 +266,13 @@ def damage_of_a_hidden_database(c):
     node.wait_ready(60)
     root.within("classified").request("POST", "/db/query", ["SELECT * FROM t"])
     note = wait_for("the damage", 60, lambda: [d for d in root.json("GET", "/status?key=store.repairs")["databases"] if "problem" in d], 0.1)[0]
+    root.json("POST", "/consistency")
+    compared = wait_for("the comparison", 60, lambda: root.json("GET", "/consistency")["damaged"], 0.1)
+    c.check([d["database"] for d in compared] == ["classified"] and len(watcher.json("GET", "/consistency")["damaged"]) == 1, "compared: %s" % compared)
 
-    everything = b"".join(watcher.request("GET", path).body for path in ("/status", "/databases/shop/status", "/metrics", "/debug/vars")).decode()
-    c.check(not [text for text in ("classified", note["detail"], note["problem"]) if text in everything], "a reader of the status sees: " + everything)
+    paths = ("/status", "/databases/shop/status", "/metrics", "/debug/vars", "/consistency")
+    everything = b"".join(watcher.request("GET", path).body for path in paths).decode()
+    c.check(not [text for text in ("classified", note["detail"], note["problem"], compared[0]["cause"]) if text in everything], "a reader of the status sees: " + everything)
     c.check('rq_database_damage_found_total{database="id %d"} 1' % number in everything and "database id %d: damaged" % number in everything, "it sees the id")
     c.check(b'rq_database_damage_found_total{database="classified"} 1' in root.request("GET", "/metrics").body, "an administrator sees the name")
     key = "/status?key=store.damage"

@@ -301,6 +301,7 @@ def cluster(c):
     console = console_of(c, first)
     b = console.browser
     console.page("Cluster")
+    b.one(".figures dd", "none yet")
     b.one(".settings [data-key=concurrent] dd", "off")
     ask(first, "PUT", "/db/concurrent")
     b.one(".settings [data-key=concurrent] dd", "on")
