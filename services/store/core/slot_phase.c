@@ -8,7 +8,7 @@ static const slot_phase transitions[SLOT_PHASES][SLOT_EVENTS] = {
                             [SLOT_ON_LOADED] = SLOT_LEAVING,   [SLOT_ON_SNAPSHOT] = SLOT_RETIRING,
                             [SLOT_ON_PURGED] = SLOT_FAILING },
         [SLOT_DRAINING] = { [SLOT_ON_DURABLE] = SLOT_CLOSING,  [SLOT_ON_PURGED] = SLOT_FAILING,
-                            [SLOT_ON_HALTED] = SLOT_HALTING },
+                            [SLOT_ON_STALLED] = SLOT_RUNNING,  [SLOT_ON_HALTED] = SLOT_HALTING },
         [SLOT_LEAVING]  = { [SLOT_ON_VACATED] = SLOT_OPENING,  [SLOT_ON_HALTED] = SLOT_HALTING },
         [SLOT_RETIRING] = { [SLOT_ON_CLOSED] = SLOT_WAITING },
         [SLOT_HALTING]  = { [SLOT_ON_VACATED] = SLOT_FAILING,  [SLOT_ON_DAMAGED] = SLOT_FAILED },

@@ -24,6 +24,7 @@ typedef enum slot_event {
         SLOT_ON_OPENED,
         SLOT_ON_UNUSED,   /* it is idle, or another database needs its place */
         SLOT_ON_DURABLE,
+        SLOT_ON_STALLED,  /* its checkpoint has met damage, so it cannot be closed */
         SLOT_ON_CLOSED,
         SLOT_ON_LOADED,   /* a load has replaced its file */
         SLOT_ON_VACATED,  /* no use is entered any more */

@@ -42,7 +42,8 @@ registry_progress registry_progress_of(const registry *r, const catalog_entry *e
                 return (registry_progress) { .last_index = entry->durable_index, .reached_index = r->catalog->index };
         return (registry_progress) {
                 .last_index = s->applied_index, .reached_index = lower(slot_reached(s), r->catalog->index),
-                .is_stuck = slot_is_busy(s) && cannot_continue(s), .db = slot_has_writer(s) ? &s->db : NULL,
+                .is_stuck = slot_is_busy(s) && cannot_continue(s), .is_stalled = slot_has_writer(s) && s->is_stalled,
+                .db = slot_has_writer(s) ? &s->db : NULL,
         };
 }
 

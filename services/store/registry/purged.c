@@ -65,7 +65,7 @@ bool registry_abandon_purged(registry *r, bool may_begin) {
         EACH_SLOT(&r->open, s) {
                 if (r->finishing || !slot_is_gone(s) || !may_discard(s))
                         continue;
-                if (s->abandoned_index == 0 && may_begin && slot_is_busy(s)) {
+                if (s->abandoned_index == 0 && may_begin && (slot_is_busy(s) || s->is_stalled)) {
                         s->abandoned_index = r->catalog->index;
                         has_begun = true;
                 }

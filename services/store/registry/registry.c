@@ -28,7 +28,7 @@ enum {
 /* Whether it must stay open between requests. Nobody can reach the transactions and branches of one that is gone. */
 static bool is_held(const slot *s) {
         transactions_stats stats;
-        if (slot_is_default(s) || s->fork_count > 0 || applier_is_loading(s->db.applier) ||
+        if (slot_is_default(s) || s->fork_count > 0 || s->is_stalled || applier_is_loading(s->db.applier) ||
             cuts_keep_open(s->db.options.applier.cuts, s->entry.number))
                 return true;
         transactions_stats_get(s->db.transactions, &stats);

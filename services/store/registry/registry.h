@@ -112,6 +112,7 @@ typedef struct registry_progress {
         uint64_t last_index;    /* of its last applied entry */
         uint64_t reached_index;
         bool is_stuck;          /* it has unapplied entries, and cannot continue by itself */
+        bool is_stalled;        /* its writer has met damage, even if no entry waits */
         database *db;           /* valid for this turn of the loop. NULL: no writer has it, and its files are synced */
 } registry_progress;
 registry_progress registry_progress_of(const registry *r, const catalog_entry *entry);

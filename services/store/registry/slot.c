@@ -227,6 +227,14 @@ void slot_drain(slot *s) {
         slot_advance(s);
 }
 
+/* Only its WAL has its latest writes, so it continues to serve reads until it is repaired. */
+static void keep_open(slot *s) {
+        transition(s, SLOT_ON_STALLED);
+        closed_pages_forget(s->registry, s->entry.number);
+        slot_submit(s);
+        rq_wake_signal(&s->wake);
+}
+
 void slot_discard(slot *s) {
         transition(s, SLOT_ON_PURGED);
         atomic_store(&s->stop, true);
@@ -345,7 +353,7 @@ static void on_opened(slot *s) {
         if (s->evict_us != 0)
                 log_replaced(s);
         s->evict_us = 0;
-        s->has_finished = s->is_working = false;
+        s->has_finished = s->is_working = s->is_stalled = false;
         s->was_used = true;
         s->told_damage = DAMAGE_NONE;
         if (slot_is_default(s) && repaired_files_are_placeholder(s->db.options.folder_fd))
@@ -455,6 +463,7 @@ static void take_news(slot *s) {
         note_position(s);
         slot_watch_damage(s);
         s->is_working = status.condition == APPLY_WORKING && status.stuck_index == 0 && status.large_index == 0;
+        s->is_stalled = status.condition == APPLY_DAMAGED;
         s->has_finished = status.condition == APPLY_ENDED || status.condition == APPLY_SWAPPED;
         /* Before any use hears of it, so that no read after the load's result sees the old file. */
         if (replaced && s->phase != SLOT_RETIRING)
@@ -512,6 +521,8 @@ void slot_advance(slot *s) {
         if (s->phase == SLOT_DRAINING && s->durable_index >= s->submitted_index) {
                 transition(s, SLOT_ON_DURABLE);
                 start_task(s, s->registry->openers, slot_close_task);
+        } else if (s->phase == SLOT_DRAINING && s->is_stalled) {
+                keep_open(s);
         } else if (s->phase == SLOT_LEAVING && s->evict_us != UINT64_MAX && s->entered_count == 0) {
                 forget_replaced(s);
                 transition(s, SLOT_ON_VACATED);

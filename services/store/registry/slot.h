@@ -32,6 +32,7 @@ typedef struct slot {
         bool is_shed;        /* its records are dropped, and the log keeps them. It doesn't run before a restart */
         bool awaits_restart; /* it is shed, and its task has succeeded */
         bool is_working;     /* as of its last news, its writer has no condition to report */
+        bool is_stalled;     /* its writer has met damage, in an entry or a checkpoint, and applies nothing more */
         bool has_finished;   /* its writer has ended, and the loop has taken its last output and position */
 
         damage_kind told_damage; /* of its open files, to on_damaged */

@@ -30,7 +30,9 @@ enum {
         "it has diverged again within 7 days of a repair. Look for the cause (memory, disk, another build), and then " \
         "delete aside/ in its directory"
 #define AWAITS_SNAPSHOT "it waits for a snapshot from the leader"
-#define IS_ALONE        "no other node has a copy. Restore a backup, salvage it, or drop and purge the database"
+#define IS_ALONE                                                                                                       \
+        "no other node has a copy. If the page is in the WAL, restart the node. Otherwise restore a backup, salvage "  \
+        "it, or drop and purge the database"
 
 static uint64_t routed(const repairs *r) { return router_catalog(r->options.router)->index; }
 

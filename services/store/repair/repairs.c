@@ -76,14 +76,14 @@ static void survey(repairs *r) {
                 const catalog_entry *entry = registry_entry(r->registry, d->number);
                 if (entry == NULL)
                         continue;
-                const bool is_stuck = registry_progress_of(r->registry, entry).is_stuck,
-                           is_unwritable = is_stuck || registry_is_halted(r->registry, d->number) ||
+                const registry_progress at = registry_progress_of(r->registry, entry);
+                const bool is_unwritable = at.is_stuck || at.is_stalled || registry_is_halted(r->registry, d->number) ||
                                            registry_refuses(r->registry, d->number);
                 has_changed |= RQ_TAKE(d->is_unwritable, is_unwritable) != is_unwritable;
                 wants_snapshot |= repairs_need_snapshot(r, d);
                 is_any_stuck |= d->is_out || (d->has_source && d->pause_us >= STUCK_PAUSE_US);
                 /* Its queue would stop the stream for all databases. */
-                if (is_stuck && router_is_active(r->options.router) &&
+                if (at.is_stuck && router_is_active(r->options.router) &&
                     registry_queued_bytes(r->registry, d->number) > REGISTRY_BLOCKED_BYTES_MAX)
                         (void) registry_halt(r->registry, d->number);
         }

@@ -34,7 +34,9 @@ static void test_a_failed_database_runs_only_with_other_files(void **state) {
 static void test_a_database_runs_only_after_it_was_opened(void **state) {
         (void) state;
         for (slot_phase p = SLOT_FORKING; p < SLOT_PHASES; p++)
-                assert_false(reachable(p, BIT(SLOT_ON_OPENED)) & BIT(SLOT_RUNNING));
+                if (p != SLOT_RUNNING && p != SLOT_DRAINING)
+                        assert_false(reachable(p, BIT(SLOT_ON_OPENED)) & BIT(SLOT_RUNNING));
+        assert_false(reachable(SLOT_RUNNING, BIT(SLOT_ON_OPENED) | BIT(SLOT_ON_STALLED)) & BIT(SLOT_RUNNING));
 }
 
 static void test_a_database_is_closed_only_when_durable_or_replaced(void **state) {
