@@ -107,10 +107,14 @@ static void send_chunks(donation *d) {
                 refuse(d, image_pump_problem(d->pump));
 }
 
+/* An open load holds back the checkpoint for the image. The receiver would halt too early, and serve nothing until the
+ * load ends. A load through the receiver would even wait for the repair. */
 static void advance_stage(donation *d) {
         const bool is_checking = d->stage == DONATION_CHECKING;
-        const rq_err e = is_checking ? inspection_poll(&d->check) : open_image(d);
-        const bool waits = e == RQ_EAGAIN && (!is_checking || d->check.db == NULL);
+        const rq_err polled = is_checking ? inspection_poll(&d->check) : open_image(d);
+        const bool awaits_load = is_checking && polled >= 0 && applier_is_loading(d->check.db->applier);
+        const rq_err e = awaits_load ? RQ_EAGAIN : polled;
+        const bool waits = e == RQ_EAGAIN && (!is_checking || d->check.db == NULL || awaits_load);
         if (e >= 0) {
                 d->stage = is_checking ? DONATION_READY : DONATION_SENDING;
                 send_stage(d);

@@ -225,7 +225,7 @@ def a_mirror_continues(c):
                 c.check([v for (v,) in db.execute(sql)] == Base(victim, name).values(sql), "the mirror of %s: %s" % (name, sql))
 
 
-def an_open_load_is_applied_everywhere_or_nowhere(c):
+def a_repair_waits_for_an_open_load(c):
     """It holds back the checkpoint that the source needs for its image."""
     half = b"INSERT INTO t(v) VALUES('%s');\n" % (b"l" * 10000) * 300
     for through_victim in (False, True):
@@ -237,15 +237,14 @@ def an_open_load_is_applied_everywhere_or_nowhere(c):
         wait_for("the first chunk", LONG, (path / "db.sqlite.load").exists)
         flip(path, "who")
         c.check(refusal(read(victim, "shop", "SELECT * FROM who")) == DAMAGED, "the damage is found")
-        await_state(victim, "shop", "repairing")
-        with contextlib.suppress(OSError):
-            upload.send(half)
+        wait_for("a check of another copy", LONG, lambda nodes=cluster: any("Checking the database" in node.log() for node in nodes))
+        c.stays("the node serves its intact pages", 1.5, lambda node=victim: read(node, "shop").status == 200)
+        upload.send(half)
         response = upload.getresponse()
         body = response.read()
         upload.close()
         await_state(victim, "shop", "repaired")
-        possible = {200: [800], 503: [200], 504: [200, 800]}.get(response.status, []) if through_victim else [800] * (response.status == 200)
-        c.check(c.equal(cluster, "shop") in possible, "the load: %d %r" % (response.status, body))
+        c.check(response.status == 200 and c.equal(cluster, "shop") == 800, "the load: %d %r" % (response.status, body))
         c.all_agree(other)
         c.without_snapshots(cluster)
         cluster.stop()
@@ -274,4 +273,4 @@ def a_poison_entry_follows_the_stalled_write(c):
 if __name__ == "__main__":
     sys.exit(cases.main([a_damaged_wal_is_repaired, a_single_node_keeps_the_writes_of_a_damaged_wal, a_purge_releases_a_damaged_wal,
                          a_stalled_request_is_applied_once, open_transactions_end_with_an_error, change_streams_skip_nothing, a_mirror_continues,
-                         an_open_load_is_applied_everywhere_or_nowhere, a_poison_entry_follows_the_stalled_write], Case, cases.arguments(__doc__).parse_args()))
+                         a_repair_waits_for_an_open_load, a_poison_entry_follows_the_stalled_write], Case, cases.arguments(__doc__).parse_args()))
