@@ -4,6 +4,7 @@
 #define RQ_PROTO_DAMAGE_ADVICE_H
 
 #define DAMAGE_ADVICE "Use another node until this one has repaired it"
-#define DAMAGE_ADVICE_IN_FULL DAMAGE_ADVICE ". On a single node, restore a backup or salvage the database"
+#define DAMAGE_ADVICE_IN_FULL                                                                                          \
+        DAMAGE_ADVICE ". On a single node, salvage the database or restore a backup, as the manual describes"
 
 #endif

@@ -70,6 +70,7 @@ static rq_err send_records(peers *p, raft_id to, uint16_t type, rq_bytes body, c
 static relayed *take_relayed(remote *r) {
         relayed *first = RQ_LIST_ENTRY(r->relayed.next, relayed, node);
         rq_list_remove(&first->node);
+        rq_assert(r->relayed.next != &first->node);
         r->overtaking_bytes = 0;
         r->relayed_bytes -= sizeof *first + first->size;
         return first;

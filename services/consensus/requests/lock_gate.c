@@ -77,6 +77,7 @@ static void discard(struct lock_gate *g, held *h) {
         free(h);
 }
 
+/* NOLINTBEGIN(clang-analyzer-unix.Malloc): it doesn't see that a discarded forward has left the list */
 /* Discards the member's forwards before `end`. */
 static void overtake(struct lock_gate *g, raft_id from, const rq_list *end) {
         for (rq_list *at = g->held.next, *next; at != end; at = next) {
@@ -93,6 +94,7 @@ static uint64_t queued_until_us(const struct lock_gate *g, raft_id from, const r
                         return held_of(at)->since_us + OVERTAKE_US;
         return 0;
 }
+/* NOLINTEND(clang-analyzer-unix.Malloc) */
 
 static uint64_t waits_until_us(const struct lock_gate *g, uint64_t database, raft_id from, const rq_list *place,
                                uint64_t now_us) {

@@ -442,8 +442,8 @@ static const row rows[] = {
           "see journalctl -t rq-store -p warning for the entry and the cause", .source = STORE,
           .of_database = "a log entry cannot be applied" },
         { "database_damaged", "a database is damaged on this node",
-          "keep the other nodes running: it is repaired automatically from one with a good copy. If there is none, "
-          "restore a backup, or see \"A damaged database\" in the manual",
+          "wait: it is repaired automatically from a node with a good copy. If there is none, restore a backup or "
+          "export the rest: see \"Salvaging a database\" in the manual",
           .source = STORE, .of_database = "damaged on this node",
           .detail = "The alarm ends with the repair, usually within seconds. The node's other databases stay "
                     "available" },

@@ -99,7 +99,7 @@ static void tell(control *c, const json_value *root) {
                 session_error(&c->s, "not compared, because they are unreachable or lagging: %.*s", (int) names.size,
                               (const char *) names.data);
         if (!document_is(json_member(root, "unread"), "0"))
-                session_error(&c->s, "%.*s chunks could not be read: see journalctl -t rq-store",
+                session_error(&c->s, "Some rows could not be read (failed attempts: %.*s): see the log of rq-store",
                               size_of(json_member(root, "unread")), text_of(json_member(root, "unread")));
 }
 

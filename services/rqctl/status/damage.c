@@ -28,9 +28,8 @@ static void put_event(rq_buf *out, rq_bytes node_id, const json_value *note, con
 }
 
 static void put_cause(rq_buf *out, const json_value *note) {
-        const rq_bytes cause = text_at(note, "cause"), detail = text_at(note, "detail");
-        (void) rq_buf_printf(out, "\n    Cause: %.*s%s%.*s%s\n", TEXT_OF(cause), detail.size > 0 ? " (" : "",
-                             TEXT_OF(detail), detail.size > 0 ? ")" : "");
+        const rq_bytes detail = text_at(note, "detail"), shown = detail.size > 0 ? detail : text_at(note, "cause");
+        (void) rq_buf_printf(out, "\n    Cause: %.*s\n", TEXT_OF(shown));
 }
 
 static void note_damaged(rq_buf *out, rq_bytes node_id, const json_value *note) {

@@ -208,6 +208,7 @@ static rq_err accept_database(int store_fd, const char *name) {
         } else {
                 (void) printf("No page failed its checksum.\n");
         }
+        (void) printf("In a cluster, members on which this database is damaged will copy it from this node.\n");
         return RQ_OK;
 }
 

@@ -187,10 +187,8 @@ rq_err intent_read(const files_io *io, int folder_fd, int *ret_fd, intent *ret_i
         }
         r = read_slots(io, fd, ret_intent);
         if (r < 0) {
-                (void) rq_buf_printf(ret_problem, "%s, offset 0: %s; %s", INTENT_FILE_NAME, rq_err_text(r),
-                                     r == RQ_EVERSION
-                                             ? "start the newer version of rq again"
-                                             : "move the store's folder aside and let the node be seeded anew");
+                (void) rq_buf_printf(ret_problem, "%s, offset 0: %s%s", INTENT_FILE_NAME, rq_err_text(r),
+                                     r == RQ_EVERSION ? "; start the newer version of rq again" : "");
                 return r;
         }
         *ret_fd = RQ_TAKE(fd, -1);

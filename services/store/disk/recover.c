@@ -12,8 +12,6 @@
 #include "log/log.h"
 #include "log/log_fields.h"
 
-#define ADVICE "move the store's folder aside and let the node be seeded anew"
-
 /* What the steps of one recovery share. */
 typedef struct recover_context {
         const files_io *io;
@@ -87,9 +85,9 @@ static rq_err check_matches_state(recover_context *c) {
                 return RQ_OK;
         return problem(c, RQ_EDIVERGED,
                        DATABASE_FILE_NAME
-                       ", offset 0: changed by another program since the checkpoint at index %" PRIu64
+                       ", offset 0: damaged, or changed by another program since the checkpoint at index %" PRIu64
                        " (bytes %" PRIu64 ", was %" PRIu64
-                       "; change counter %u, was %u; checksum of page 1 %08x, was %08x); " ADVICE,
+                       "; change counter %u, was %u; checksum of page 1 %08x, was %08x)",
                        c->found.state.position.index, is->bytes, was->bytes, is->change_counter, was->change_counter,
                        is->page1_crc, was->page1_crc);
 }
@@ -100,8 +98,8 @@ static rq_err check_page1(recover_context *c, intent_page1 new, bool may_be_torn
                 return RQ_OK;
         return problem(c, RQ_EDIVERGED,
                        DATABASE_FILE_NAME
-                       ", offset 0: changed by another program while the checkpoint to index %" PRIu64
-                       " was unfinished; " ADVICE,
+                       ", offset 0: damaged, or changed by another program while the checkpoint to index %" PRIu64
+                       " was unfinished",
                        c->found.last.position.index);
 }
 
@@ -163,7 +161,7 @@ static rq_err check_pages(recover_context *c) {
         if (r == RQ_ECORRUPT)
                 return problem(c, RQ_EDIVERGED,
                                INTENT_FILE_NAME ": damaged pages, but a checkpoint to index %" PRIu64
-                                                " had begun to copy them; " ADVICE,
+                                                " had begun to copy them",
                                last->position.index);
         if (r < 0)
                 return problem(c, r, INTENT_FILE_NAME ": cannot be read: %s", rq_err_text(r));
@@ -184,7 +182,7 @@ static rq_err check_intent(recover_context *c) {
         if (c->found.wal_fd < 0)
                 return problem(c, RQ_EDIVERGED,
                                DATABASE_WAL_NAME ": missing, but intent says that a checkpoint to index %" PRIu64
-                               " had begun; " ADVICE, last->position.index);
+                               " had begun", last->position.index);
         r = wal_check(c->io, c->found.wal_fd, &last->extent, last->extent.frames, c->facts.page1_crc, c->found.frames,
                       &report);
         if (r < 0)
@@ -194,7 +192,7 @@ static rq_err check_intent(recover_context *c) {
                         c, RQ_EDIVERGED,
                         DATABASE_WAL_NAME ", offset %" PRIu64
                                           ": %s, but intent says that a checkpoint of %u frames to index %" PRIu64
-                                          " had begun; " ADVICE,
+                                          " had begun",
                         report.offset, wal_verdict_text(report.verdict), last->extent.frames, last->position.index);
         r = check_page1(c, page1_of(&report), true);
         if (r < 0)
@@ -216,12 +214,12 @@ static rq_err read_intent(recover_context *c) {
                 return RQ_OK;
         if (!rq_uuid_equal(&last->disk_id, &state->disk_id))
                 return problem(c, RQ_EDIVERGED,
-                               INTENT_FILE_NAME ", offset %d: belongs to another folder than state; " ADVICE,
+                               INTENT_FILE_NAME ", offset %d: belongs to another directory than state",
                                (int) (last->generation % INTENT_SLOTS * INTENT_SLOT_BYTES + 32));
         c->pending = last->generation > state->generation;
         if (c->pending && last->kind != INTENT_SWAP && last->position.index < state->position.index)
                 return problem(c, RQ_EDIVERGED,
-                               INTENT_FILE_NAME ": index %" PRIu64 " is below that of state, %" PRIu64 "; " ADVICE,
+                               INTENT_FILE_NAME ": index %" PRIu64 " is below that of state, %" PRIu64,
                                last->position.index, state->position.index);
         return RQ_OK;
 }
@@ -243,7 +241,7 @@ static rq_err decide(recover_context *c) {
         bool fits = false;
         rq_err r = open_database(c);
         if (r == RQ_ENOENT)
-                return problem(c, RQ_EDIVERGED, DATABASE_FILE_NAME ": missing, but there is a state; " ADVICE);
+                return problem(c, RQ_EDIVERGED, DATABASE_FILE_NAME ": missing, but there is a state");
         if (r < 0)
                 return c->problem->size > 0
                                ? r
@@ -264,9 +262,9 @@ static rq_err decide(recover_context *c) {
         if (r == RQ_EIO)
                 r = database_file_facts(c->io, c->found.database_fd, &c->facts);
         if (r == RQ_EIO)
-                return problem(c, RQ_ECORRUPT, DATABASE_FILE_NAME ": the disk cannot read page 1; " ADVICE);
+                return problem(c, RQ_ECORRUPT, DATABASE_FILE_NAME ": the disk cannot read page 1");
         if (r < 0)
-                return problem(c, r == RQ_ECORRUPT ? RQ_EDIVERGED : r, DATABASE_FILE_NAME ", offset 0: %s; " ADVICE,
+                return problem(c, r == RQ_ECORRUPT ? RQ_EDIVERGED : r, DATABASE_FILE_NAME ", offset 0: %s",
                                rq_err_text(r));
         c->found.wal_fd = open_file(c, DATABASE_WAL_NAME, O_RDWR);
         if (c->found.wal_fd < 0 && errno != ENOENT)
@@ -319,7 +317,7 @@ static rq_err decide_fresh(recover_context *c) {
         if (r < 0)
                 return problem(c, r, DATABASE_FILE_NAME ": cannot be read: %s", rq_err_text(r));
         if (!is_new || (fstatat(c->folder_fd, DATABASE_WAL_NAME, &st, 0) == 0 && st.st_size > 0))
-                return problem(c, RQ_EDIVERGED, "state: missing, but " DATABASE_FILE_NAME " isn't empty; " ADVICE);
+                return problem(c, RQ_EDIVERGED, "state: missing, but " DATABASE_FILE_NAME " isn't empty");
         return RQ_OK;
 }
 
@@ -483,8 +481,7 @@ static rq_err finish_swap(recover_context *c) {
         if (r == RQ_EDIVERGED)
                 return problem(c, r,
                                SWAP_FILE_NAME
-                               ": missing or damaged, but intent says that it replaces the database, at index %" PRIu64
-                               "; " ADVICE,
+                               ": missing or damaged, but intent says that it replaces the database, at index %" PRIu64,
                                f->last.position.index);
         if (r == RQ_OK)
                 r = open_wal(c);

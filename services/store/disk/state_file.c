@@ -283,10 +283,7 @@ rq_err state_file_read(const files_io *io, int folder_fd, state_file *ret_state,
                                      "%s, offset %zu: written by a newer version of rq; start that version again",
                                      STATE_FILE_NAME, offset);
         else if (r < 0)
-                (void) rq_buf_printf(ret_problem,
-                                     "%s, offset %zu: damaged; move the store's folder aside and let the node be "
-                                     "seeded anew",
-                                     STATE_FILE_NAME, offset);
+                (void) rq_buf_printf(ret_problem, "%s, offset %zu: damaged", STATE_FILE_NAME, offset);
         return r;
 }
 

@@ -215,6 +215,7 @@ void registry_tick(registry *r, const record_header *last) {
         EACH_SLOT(&r->open, s) {
                 if (s->phase != SLOT_RUNNING)
                         continue;
+                (void) files_check_presence(s->db.files);
                 slot_watch_damage(s);
                 if (!slot_serves(s)) {
                         slot_tell(s, USE_EVICT);

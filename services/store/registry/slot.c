@@ -428,6 +428,13 @@ static void begin_leaving(slot *s) {
 
 /* --- news ------------------------------------------------------------------------------------- */
 
+static void on_files_broken(slot *s, rq_err r) {
+        if (slot_is_default(s) || files_check_presence(s->db.files))
+                give_up(s, r);
+        else
+                s->fault = "its directory was deleted";
+}
+
 static void withhold_results(registry *r, apply_output *out) {
         for (; out->count > 0; out->count--)
                 rq_closep(&out->results[out->count - 1].spill_fd);
@@ -469,7 +476,7 @@ static void take_news(slot *s) {
         if (replaced && s->phase != SLOT_RETIRING)
                 begin_leaving(s);
         else if (status.condition == APPLY_STOPPED && files_broken(s->db.files))
-                give_up(s, status.error);
+                on_files_broken(s, status.error);
         slot_tell(s, USE_NEWS);
 }
 

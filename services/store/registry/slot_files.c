@@ -100,7 +100,7 @@ static rq_err open_files(slot *s) {
 
 rq_err slot_open_files(slot *s) {
         slot_close_files(s);
-        s->damage = "its files cannot be opened: see the preceding message";
+        s->damage = "its files cannot be opened";
         const rq_err r = open_files(s);
         if (r < 0)
                 slot_close_files(s);

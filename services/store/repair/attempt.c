@@ -31,8 +31,8 @@ enum {
         "delete aside/ in its directory"
 #define AWAITS_SNAPSHOT "it waits for a snapshot from the leader"
 #define IS_ALONE                                                                                                       \
-        "no other node has a copy. If the page is in the WAL, restart the node. Otherwise restore a backup, salvage "  \
-        "it, or drop and purge the database"
+        "no other node has a copy. If the page is in the WAL, restart the node. Otherwise see \"Salvaging a "          \
+        "database\" in the manual. If it is a named one, you can also drop and purge the database"
 
 static uint64_t routed(const repairs *r) { return router_catalog(r->options.router)->index; }
 
@@ -197,7 +197,8 @@ static void on_ready(repairs *r, uint64_t bytes) {
 static rq_err begin_staging(repairs *r, const state_file *state) {
         attempt *a = &r->attempt;
         const uint64_t number = a->database->number;
-        rq_err e = a->folder_fd >= 0 ? RQ_OK : repairs_open_directory(r, number, true, &a->folder_fd);
+        rq_closep(&a->folder_fd); /* it may have been deleted */
+        rq_err e = repairs_open_directory(r, number, true, &a->folder_fd);
         if (e >= 0)
                 e = repaired_files_begin(&files_io_kernel, a->folder_fd, &a->staging_fd);
         set_staging_options what = {

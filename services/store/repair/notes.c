@@ -92,11 +92,10 @@ static void log_found(const repairs *r, const repair_note *note) {
                           "This node refuses its requests until another node has sent its copy");
         else if (note->cause == DAMAGE_FILES)
                 log_about(r, note, LOG_ERR, RQ_MSG_DATABASE_DAMAGED, "is damaged on this node",
-                          "This node refuses its requests until another node has sent its copy. The log grows "
-                          "meanwhile");
+                          "This node refuses its requests until it is repaired. The log grows meanwhile");
         else
                 log_about(r, note, LOG_ERR, RQ_MSG_DATABASE_DAMAGED, "is damaged on this node",
-                          "It is repaired from another node that has a good copy. Check the disk");
+                          "Check the disk. If another node has a good copy, this one will fetch it");
 }
 
 /* Without memory nothing is noted, and the damage is found again later. */

@@ -326,14 +326,27 @@ damage_record *files_damage(files *f) { return &f->damage; }
 
 bool files_lack_sums(const files *f) { return page_sums_first_missing(f->found.sums) != 0; }
 
+bool files_check_presence(files *f) {
+        struct stat st;
+        if (fstat(f->found.database_fd, &st) < 0 || st.st_nlink > 0)
+                return true;
+        damage_report(&f->damage, DAMAGE_PAGE, "its file was deleted, and is lost when it is closed");
+        return false;
+}
+
 rq_err files_verify_pages(files *f, uint32_t first_page, uint32_t count, uint32_t *ret_next) {
         page_scan scan = { .adds_sums = true, .next = first_page };
         rq_assert(first_page >= 1);
-        const rq_err r = page_scan_run(&scan, &f->live, f->folder_fd, count);
+        const rq_err r = files_check_presence(f) ? page_scan_run(&scan, &f->live, f->folder_fd, count) : RQ_ECORRUPT;
         if (r < 0)
                 return r;
-        if (scan.missing_count > 0 && !files_lack_sums(f))
+        const bool has_completed = scan.missing_count > 0 && !files_lack_sums(f);
+        if (has_completed && f->found.state.position.feature_level < REPAIR_LEVEL)
                 rq_log_info("Added the missing page checksums of %s", f->database_path);
+        else if (has_completed)
+                rq_log_warning("Added the missing page checksums of %s. Unless this node was just upgraded, its file "
+                               SUMS_FILE_NAME " was damaged, and damaged pages may now pass: check the disk, and run "
+                               "rqctl consistency", f->database_path);
         *ret_next = scan.next;
         return RQ_OK;
 }

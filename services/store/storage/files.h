@@ -186,6 +186,9 @@ bool files_swapped(const files *f);
 struct damage_record;
 struct damage_record *files_damage(files *f);
 
+/* False: the database file was deleted, which is reported as damage. Any thread. */
+bool files_check_presence(files *f);
+
 /* Verifies up to count pages of the database file against their checksums, reading past the kernel's cache. Pages
  * count from 1. Those without a checksum get one, durably. *ret_next: where to continue; 0: the file has ended.
  * Any thread, also during commits and checkpoints.

@@ -51,7 +51,7 @@ def a_repair_is_reported_afterwards(c):
 
     shown = wait_for("rqctl status to exit with 0", LONG, lambda: [s for s in [status(c, other)] if s.returncode == 0], 0.2)[0]
     name = victim.node_id
-    c.check(re.search(rf"\n  {name}: database shop was repaired at \S+Z from {source}\n    Cause: page \(.+\)\n", shown.stdout), shown.stdout)
+    c.check(re.search(rf"\n  {name}: database shop was repaired at \S+Z from {source}\n    Cause: page \d+ .+\n", shown.stdout), shown.stdout)
     c.check(re.search(rf"Last complete scrub: .*{name} \d+ min ago", shown.stdout) and other.node_id + " none yet" in shown.stdout, shown.stdout)
     c.check(name + ": database shop: repaired on this node" in shown.stderr, "cron would send mail: " + shown.stderr)
     rows = {row["node"]: row for row in json.loads(status(c, other, "--json").stdout)}
@@ -80,7 +80,7 @@ def check_lasting_damage(c, node, name):
     c.check(found['rq_alarm{alarm="database_damaged"}'] == found["rq_damaged_databases"] == found["rq_ready"] == 1, "it pages, and the node is ready")
     c.check(found['rq_database_repairs_total{database="%s"}' % name] == 0, "there was no repair")
     shown = status(c, node)
-    c.check(shown.returncode == 1 and shown.stdout.startswith("CRITICAL - ") and '"A damaged database"' in shown.stderr, repr(shown))
+    c.check(shown.returncode == 1 and shown.stdout.startswith("CRITICAL - ") and '"Salvaging a database"' in shown.stderr, repr(shown))
     c.check(re.search(rf"n1: database {name} has been damaged since \S+Z\n    Cause: page .*\n    Not repaired yet: \w", shown.stdout), shown.stdout)
 
 

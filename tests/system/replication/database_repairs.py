@@ -218,6 +218,21 @@ def three_nodes_with_different_damage_all_heal(c):
     c.without_snapshots(cluster)
 
 
+def files_that_vanish_under_a_running_node_are_repaired(c):
+    faults = {"a": lambda path: (path / "db.sqlite").unlink(), "b": shutil.rmtree}
+    cluster = c.tenants(faults)
+    victim = cluster.followers()[0]
+    for name, how in faults.items():
+        summary(victim, name)
+        Base(victim).ask("POST", "/snapshot")
+        how(directory(victim, name))
+        Base(led(cluster), name).execute("INSERT INTO t(v) VALUES(1)")
+        Base(victim).ask("POST", "/snapshot")
+        await_state(victim, name, "repaired")
+        c.check(c.equal(cluster, name) == 201 and (directory(victim, name) / "db.sqlite").exists(), "the files are back")
+    c.check("restarting" not in victim.log(), "the other databases were not interrupted")
+
+
 def the_default_database_is_repaired_by_itself(c):
     """First a page of a table, and then the schema, without which its files don't open."""
     cluster = c.tenants(["default", "neighbor"])
@@ -412,6 +427,7 @@ if __name__ == "__main__":
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seed", type=int, default=1)
     sys.exit(cases.main([a_repair_among_many_transfers_little, a_leader_repairs_one_database, three_nodes_with_different_damage_all_heal,
+                         files_that_vanish_under_a_running_node_are_repaired,
                          the_default_database_is_repaired_by_itself, a_single_node_keeps_its_neighbors_without_the_default_database,
                          a_damaged_source_is_passed_over, a_large_repair_outlasts_kills,
                          repairs_during_forks_and_purges, a_second_divergence_stops_only_that_database, an_erasure_reaches_the_quarantine,

@@ -26,8 +26,8 @@ static int setup(void **state) {
         assert_int_equal(rq_wake_init(&d->wake, d->loop, on_wake, NULL), RQ_OK);
         bench_open(b);
         entry(b, "CREATE TABLE log(n)", "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", "CREATE TABLE u(name UNIQUE)",
-              "INSERT INTO t WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 20000) "
-              "SELECT i, printf('row-%05d-%.200c', i, 'x') FROM c",
+              ("INSERT INTO t WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 20000) "
+               "SELECT i, printf('row-%05d-%.200c', i, 'x') FROM c"),
               "INSERT INTO u VALUES('alice'), ('bob')", "CREATE VIRTUAL TABLE f USING fts5(body)",
               "INSERT INTO f VALUES('A NEEDLE')");
         assert_int_equal(run_queued(b, 0), RQ_OK);

@@ -272,7 +272,7 @@ static void test_what_does_not_fit_is_refused(void **state) {
         place_close(p);
 
         patch(p, "db.sqlite", 27, 1);
-        assert_refused(p, RQ_EDIVERGED, "db.sqlite, offset 0: changed by another program");
+        assert_refused(p, RQ_EDIVERGED, "db.sqlite, offset 0: damaged, or changed by another program");
         patch(p, "db.sqlite", 27, 1);
         patch(p, "state", 20, 1);
         assert_refused(p, RQ_ECORRUPT, "state, offset");
