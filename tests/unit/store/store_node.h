@@ -67,7 +67,7 @@ typedef struct node {
         bool fetched_fresh;
         uint64_t applied, checkpoint, outcome_hash;
         uint64_t taken, ranges_index, skipped, range_count, range_database, range_next; /* the last two: of the first */
-        uint64_t full_count, full_database, stuck;
+        uint64_t full_count, full_database, unwritable_count, stuck;
         uint64_t profile;
         char sqlite_version[32];
         outcome_marks marks;    /* as told, since its last FETCH */
@@ -182,6 +182,15 @@ static inline rq_err node_on_full(void *arg, ipc_link *link, const ipc_frame *fr
         n->full_count = m->n_numbers;
         n->full_database = m->n_numbers > 0 ? m->numbers[0] : 0;
         rq__databases_full__free_unpacked(m, NULL);
+        return RQ_OK;
+}
+
+static inline rq_err node_on_repair_state(void *arg, ipc_link *link, const ipc_frame *frame) {
+        (void) link;
+        Rq__RepairState *m = rq__repair_state__unpack(NULL, frame->body.size, frame->body.data);
+        assert_non_null(m);
+        ((node *) arg)->unwritable_count = m->n_unwritable;
+        rq__repair_state__free_unpacked(m, NULL);
         return RQ_OK;
 }
 
@@ -447,11 +456,12 @@ static inline void node_connect_consensus(node *n) {
                 { IPC_FETCH, IPC_STORE, 256, 0, node_on_fetch },
                 { IPC_APPLIED, IPC_STORE, 8192, 0, node_on_applied },
                 { IPC_DATABASES_FULL, IPC_STORE, 256, 0, node_on_full },
+                { IPC_REPAIR_STATE, IPC_STORE, IPC_BODY_BYTES_MAX, 0, node_on_repair_state },
                 { IPC_STUCK, IPC_STORE, 256, 0, node_on_stuck },
                 { IPC_HORIZON, IPC_STORE, 256, 0, node_on_horizon },
         };
         const ipc_handlers handlers = {
-                .rules = rules, .rule_count = 5, .on_up = node_nothing, .on_down = node_nothing, .arg = n
+                .rules = rules, .rule_count = 6, .on_up = node_nothing, .on_down = node_nothing, .arg = n
         };
         const ipc_identity self = { .role = IPC_CONSENSUS, .incarnation = rq_uuid_random() };
         assert_int_equal(ipc_connect(n->loop, n->run_dir_fd, IPC_SOCKET_STORE, &self, &handlers, &n->consensus), RQ_OK);

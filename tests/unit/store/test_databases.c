@@ -401,6 +401,7 @@ static void test_a_lost_directory_is_not_taken_for_an_empty_database(void **stat
         NODE_UNTIL(n, n->taken == n->commit_index);
         assert_int_equal(n->applied, index - 1);
         assert_non_null(strstr(node_status(n), "\"damaged\":1"));
+        NODE_UNTIL(n, n->unwritable_count == 1);
 
         char path[128];
         assert_int_equal(node_stop(n), 0);
