@@ -9,6 +9,7 @@
 
 #include "base/rng.h"
 #include "counted_clock.h"
+#include "disk/damage.h"
 #include "disk/files_io.h"
 #include "compat_0_3.h"
 #include "seed.h"
@@ -74,6 +75,7 @@ static step_outcome step_of(client *c, Rq__Interactive__Step kind, const char *s
                 query.n_statements = 2;
         }
         step_result result;
+        (void) damage_was_met(true); /* as each job does */
         step_outcome outcome = transactions_step(c->all, &query, &never, keep, NULL, &result);
         if (outcome == STEP_DONE || outcome == STEP_ENDED) { /* the state is what a gateway derives for version 0.3 */
                 const result_header old = { .ended = outcome == STEP_ENDED };
@@ -107,6 +109,7 @@ static bool is_begun_at_once(client *c, const char *sql) {
         query.interactive = &interactive;
         query.statements = statements;
         query.n_statements = 1;
+        (void) damage_was_met(true); /* as each job does */
         if (!transactions_try(c->all, &query, &outcome, &result))
                 return false;
         assert_int_equal(outcome, STEP_DONE);

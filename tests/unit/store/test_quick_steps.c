@@ -5,6 +5,7 @@
 
 #include "base/rng.h"
 #include "counted_clock.h"
+#include "disk/damage.h"
 #include "disk/files_io.h"
 #include "rights.h"
 #include "transactions/transactions.h"
@@ -115,6 +116,7 @@ static step_outcome send_step(world *w, Rq__Interactive__Step kind, const char *
         query.interactive = &interactive;
         query.statements = statements;
         query.n_statements = sql[0] != '\0';
+        (void) damage_was_met(true); /* as each job does */
         if (transactions_try(w->all, &query, &outcome, &result))
                 w->tried += kind == RUN;
         else if (only_try)
