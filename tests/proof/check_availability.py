@@ -32,6 +32,8 @@ def outages(faults, history, heard=()):
 def has_failed(op):
     if op.kind in (PAST, CHANGES) and (op.text.startswith("410") or "no such table" in op.text):    # it is not kept
         return False
+    if op.kind == PAST and op.text.startswith("503") and "is damaged on this node" in op.text:     # Only the damaged node may have had it.
+        return False
     return bool(op.text) and not any(text in op.text for text in INTENDED)
 
 

@@ -14,6 +14,7 @@ import cluster_net
 import differing
 from replication.clocks import build_clock
 from cluster_nodes import LAUNCHER, SERVICES, ask, is_split, processes, signal_all, wait_for
+from damaging import has_catalog
 from power import ForgetfulDisks
 from rqnode import HttpFailure
 
@@ -163,6 +164,8 @@ class Nemesis:
     def damageable(self, node):
         """Its databases that may get a damaged page. A node that needs a snapshot cannot send a copy, so there must be one more then."""
         if node not in self.full or node is self.joining() or self.differs():
+            return []
+        if not has_catalog(node) and any(one.victim is node for one in self.differing):     # It may replay its whole log, and diverge again.
             return []
         names = self.damaging.choices(node, {self.joining()}, 1 + (not self.keeps_log or self.poisoned))
         return [name for name in names if not self.differing or "default" not in self.ancestors(name)]     # It may have wrong rows on another node.
