@@ -268,14 +268,18 @@ static void begin_fork(slot *from, apply_output *out) {
 
 /* A fork that cannot be made doesn't hold its source's checkpoints for ever. A restart then finds the fork damaged. */
 static void on_copied(slot *s) {
+        const registry_events *events = &s->registry->options.events;
         (void) sqlite3_close(RQ_TAKE(s->copy.snapshot, NULL));
         slot_of_source(s)->fork_count--;
         apply_thread_fork_ended(s->source->writer);
         rq_wake_done(&s->wake);
-        if (s->result < 0)
+        if (s->result < 0) {
                 slot_fail(s, "its source cannot be copied");
-        else
-                transition(s, SLOT_ON_COPIED);
+                return;
+        }
+        transition(s, SLOT_ON_COPIED);
+        if (registry_refuses(s->registry, s->entry.source) && !slot_is_gone(s))
+                events->on_damaged(events->arg, s->entry.number, DAMAGE_DIVERGED, "its source had diverged");
 }
 
 /* --- running ---------------------------------------------------------------------------------- */

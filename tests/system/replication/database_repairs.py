@@ -356,6 +356,8 @@ def a_second_divergence_stops_only_that_database(c):
             Base(leader, name).execute("INSERT INTO who VALUES(1)", "DELETE FROM who WHERE fragile('not %s')" % victim.mark)
             c.check(await_state(victim, name, state, count)["cause"] == "diverged", "the cause")
             wait_for("the copy to be confirmed", LONG, lambda name=name: repairs(victim)[name]["last_repair"]["confirmed"], 0.2)
+        Base(leader).ask("POST", "/databases/shop/fork/copy")
+        c.check(await_state(victim, "copy", "repaired")["cause"] == "diverged", "a fork of the diverged database is repaired")
         Base(leader).ask("POST", "/leader", {"id": victim.node_id})
         time.sleep(2)
         wait_for("a node that can send snapshots to lead", LONG, lambda: led(cluster) is not victim, 0.2)

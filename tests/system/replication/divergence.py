@@ -4,8 +4,10 @@ seeded anew, without a majority nothing is thrown away, and nothing that is allo
 Real processes; each test has a cluster of its own.
 """
 
+import glob
 import json
 import os
+import re
 import random
 import shutil
 import signal
@@ -94,7 +96,9 @@ def compare_now(node):
 
 
 def set_aside(node, *directory):
-    return os.path.exists(os.path.join(node.data_dir, "store", *directory, "aside", "1", "diverged"))
+    store = os.path.join(node.data_dir, "store")
+    return any(os.path.exists(os.path.join(place, "aside", "1", "diverged"))
+               for place in [os.path.join(store, *directory), *glob.glob(os.path.join(store, "databases", "*")) * named_form.is_on])
 
 
 def see_it(node):
@@ -134,10 +138,11 @@ def noticed_and_seeded_anew(c):
             wait_for("all are equal again", LONG, lambda: equal_everywhere(cluster), 0.3)
         finally:
             check_whole(c, cluster, load)
-        c.check("The database has diverged" in victim.log(), "the node doesn't say it")
-        c.check(any("than a majority of the nodes" in n.log() for n in others), "no other node says it")
+        c.check(re.search(r"The database (\S+ )?has diverged", victim.log()), "the node doesn't say it")
+        # With a catalog, the node withdraws its marks at its own verdict, which may come before those of the others.
+        c.check(any("than a majority of the nodes" in n.log() for n in (cluster if named_form.is_on else others)), "no node says it")
         c.check(not any(set_aside(n) for n in others), "another node threw its database away, too")
-        c.check("Seeded with the database of node" in victim.log(), "the log was applied once more, as it was when it went wrong")
+        c.check(("has sent its copy" if named_form.is_on else "Seeded with the database of node") in victim.log(), "the log was applied once more, as it was when it went wrong")
         c.end(False)
         c.nodes.clear()
 
@@ -168,23 +173,30 @@ def it_differs_again(c):
     victim.wait_ready(LONG)
     wait_for("all are equal again", LONG, lambda: equal_everywhere(cluster), 0.3)
     change_behind_its_back(c, victim, ready=False)
-    wait_for("it stays out", LONG, lambda: "The database has diverged again" in victim.log(), 0.2)
-    row = 'differs from those of a majority: %stable "odd", rowid 8' % ('database "%s", ' % named_form.NAME if named_form.is_on else "")
+    wait_for("it stays out", LONG, lambda: "has diverged again" in victim.log(), 0.2)
+    row = 'differs from those of a majority: table "odd", rowid 8'
+    aside = os.path.join(named_form.directory(victim), "aside")
+    readiness = 200 if named_form.is_on else 503    # with a catalog, only that database is out of service
     for _ in range(2):
         for level in ("none", "weak", "linearizable", "strong"):
             answer = ask(victim, "GET", "/db/query?level=%s&q=SELECT%%20count(*)%%20FROM%%20odd" % level, timeout=10.0)
             c.check(b"results" not in answer.body or b"error" in answer.body, "level %s is served: %s" % (level, answer.body[:200]))
-        c.check(ask(victim, "GET", "/readyz").status == 503, "it says that it is ready")
+        c.check(ask(victim, "GET", "/readyz").status == readiness, "its readiness")
         execute(others[0], "INSERT INTO ticks(v) VALUES('tick')") # the others go on, and it applies that
-        wait_for("the row is named", LONG, lambda: all(row in n.log() for n in (victim, leader_of(others))), 0.3)
-        c.check(compare_now(others[0]) == [{**named_form.field(), "table": "odd", "nodes": [victim.node_id], "majority": True}], "/consistency: %s" % compare_now(others[0]))
+        if named_form.is_on:
+            compare_now(others[0])
+            damaged = json.loads(ask(others[0], "GET", "/consistency").body)["damaged"]
+            c.check([(d["node"], d["database"]) for d in damaged] == [(victim.node_id, named_form.NAME)], "/consistency: %s" % damaged)
+        else:
+            wait_for("the row is named", LONG, lambda: all(row in n.log() for n in (victim, leader_of(others))), 0.3)
+            c.check(compare_now(others[0]) == [{"table": "odd", "nodes": [victim.node_id], "majority": True}], "/consistency: %s" % compare_now(others[0]))
         victim.stop()
-        if os.path.exists(os.path.join(victim.data_dir, "store", "aside", "2")):
+        if os.path.exists(os.path.join(aside, "2")):
             c.check(False, "it was thrown away once more")
         victim.start() # also after a restart
-        wait_for("it is there", LONG, lambda: ask(victim, "GET", "/readyz").status == 503, 0.2)
+        wait_for("it is there", LONG, lambda: ask(victim, "GET", "/readyz").status == readiness, 0.2)
     victim.stop()
-    shutil.rmtree(os.path.join(victim.data_dir, "store", "aside"))
+    shutil.rmtree(aside)
     victim.start()
     victim.wait_ready(LONG)
     wait_for("all are equal again", LONG, lambda: equal_everywhere(cluster), 0.3)
@@ -192,7 +204,7 @@ def it_differs_again(c):
 
 
 def a_leader_that_is_wrong(c):
-    """It hands leadership over, then it is seeded."""
+    """It hands leadership over, then it is seeded. With a catalog, it repairs that database while it leads."""
     cluster = prepare(c)
     victim = next(n for n in cluster if n is not leader_of(list(cluster)))
     change_behind_its_back(c, victim)
@@ -210,7 +222,7 @@ def a_leader_that_is_wrong(c):
         wait_for("all are equal again", LONG, lambda: equal_everywhere(cluster), 0.3)
     finally:
         check_whole(c, cluster, load)
-    c.check("handing leadership over" in victim.log(), "it didn't hand leadership over")
+    c.check(("has sent its copy" if named_form.is_on else "handing leadership over") in victim.log(), "it didn't hand leadership over")
     c.check(not any(set_aside(n) for n in others), "another node threw its database away, too")
 
 
