@@ -5,12 +5,8 @@
 static const uint8_t question_mark[4] = { 'r', 'q', 'P', 'Q' }, follow_mark[4] = { 'r', 'q', 'P', 'F' },
                      answer_mark[4] = { 'r', 'q', 'P', 'A' };
 
-static bool is_page_size(uint32_t size) {
-        return size >= PAGE_SIZE_MIN && size <= PAGE_SIZE_MAX && (size & (size - 1)) == 0;
-}
-
 static bool has_mark(rq_bytes from, const uint8_t mark[static 4], size_t least) {
-        return from.size >= least && memcmp(from.data, mark, 4) == 0 && is_page_size(rq_get_u32(from.data + 4));
+        return from.size >= least && memcmp(from.data, mark, 4) == 0 && page_size_is_valid(rq_get_u32(from.data + 4));
 }
 
 bool page_question_decode(rq_bytes from, page_question *ret_question) {
@@ -49,7 +45,7 @@ bool page_answer_decode(const uint8_t in[static PAGE_ANSWER_BYTES], page_answer 
         *ret_answer = (page_answer) { .page_size = rq_get_u32(in + 4), .index = rq_get_u64(in + 8) };
         memcpy(ret_answer->database_id.bytes, in + 16, RQ_UUID_BYTES);
         memcpy(ret_answer->notes.bytes, in + 32, RQ_UUID_BYTES);
-        return memcmp(in, answer_mark, sizeof answer_mark) == 0 && is_page_size(ret_answer->page_size);
+        return memcmp(in, answer_mark, sizeof answer_mark) == 0 && page_size_is_valid(ret_answer->page_size);
 }
 
 void page_answer_encode(uint8_t out[static PAGE_ANSWER_BYTES], const page_answer *answer) {
@@ -65,7 +61,7 @@ uint32_t page_size_of_header(rq_bytes first_page) {
         const uint32_t size = first_page.size < PAGE_SIZE_MIN
                                       ? 0
                                       : (uint32_t) first_page.data[16] << 8 | first_page.data[17];
-        return size == 1 ? PAGE_SIZE_MAX : is_page_size(size) ? size : 0;
+        return size == 1 ? PAGE_SIZE_MAX : page_size_is_valid(size) ? size : 0;
 }
 
 uint32_t page_count_of_header(rq_bytes first_page) {

@@ -18,16 +18,14 @@
 #include <stdbool.h>
 
 #include "base/bytes.h"
-#include "base/keyed_hash.h"
 #include "base/rng.h"
+#include "database/page_hash.h"
 
 enum {
         PAGE_QUESTION_BYTES  = 24,
         PAGE_FOLLOW_BYTES    = 32,
         PAGE_ANSWER_BYTES    = 48,
         PAGE_HEAD_BYTES      = 8,
-        PAGE_SIZE_MIN        = 512,
-        PAGE_SIZE_MAX        = 65536,
         PAGE_SUM_BYTES       = 8,
         PAGE_SUMS_MAX        = 8 * 1000 * 1000, /* pages behind them always come; 32 GB of usual pages */
         /* Where a SQLite file says what kind of journal it has, when it was written, and which schema it has. They are
@@ -64,10 +62,5 @@ uint32_t page_count_of_header(rq_bytes first_page); /* of one that has a size */
 
 /* number: from 1. Of the first page, what is each copy's own counts as 0; it is as it was when the function returns. */
 uint64_t page_sum(const rq_hash_key *key, uint32_t number, uint8_t *page, uint32_t page_size);
-
-/* SQLite's locks are there, and never any content. */
-static inline bool page_is_lock(uint32_t number, uint32_t page_size) {
-        return number == UINT32_C(0x40000000) / page_size + 1;
-}
 
 #endif
