@@ -2236,9 +2236,10 @@ paths:
       operationId: pages
       summary: Fetch the database pages that a mirror needs
       tags: [Loads and backups]
-      description: '[`rqctl mirror`](read-locally.md) uses this endpoint. `common/database/page_stream.h` describes the request and the response.'
+      description: '[`rqctl mirror`](read-locally.md) uses this endpoint. `common/database/mirror_protocol.h` describes the request and the response, and `common/database/page_stream.h` those of versions before 0.7.'
       security: [{basic: [backup]}, {token: [backup]}]
       parameters:
+        - {name: mirror, in: query, description: The mirror's name. Only its first 100 bytes are kept, schema: {type: string}}
         - {$ref: '#/components/parameters/min_index'}
         - {$ref: '#/components/parameters/timeout'}
       requestBody:
@@ -2250,7 +2251,7 @@ paths:
           content:
             application/octet-stream: {}
         '204':
-          description: The database did not reach `min_index` in time
+          description: The mirror waited, and the database did not change in time
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '413': {$ref: '#/components/responses/TooLarge'}

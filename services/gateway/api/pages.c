@@ -1,8 +1,9 @@
-/* POST /db/pages: the pages of the database that a copy lacks, or has otherwise. The body has the sums of those that it
- * has, and the store compares them (common/database/page_stream.h). */
+/* POST /db/pages: the pages that a mirror needs. The store interprets the body: common/database/mirror_protocol.h, or
+ * page_stream.h for mirrors before 0.7. */
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/backend.h"
+#include "database/mirror_protocol.h"
 #include "database/page_stream.h"
 #include "request/endpoint.h"
 #include "store.pb-c.h"
@@ -20,8 +21,11 @@ static rq_err put_question(rq_buf *out, rq_bytes sums) {
 static void complete(exchange *ex) {
         const params *p = &ex->params;
         page_question asked;
+        mirror_request request;
+        const bool is_new = mirror_request_decode(rq_buf_bytes(&ex->body), &request);
         /* The journal has who began with a copy, and not each of its updates. */
-        if (page_question_decode(rq_buf_bytes(&ex->body), &asked) && asked.follows)
+        if (is_new ? request.index != 0 || request.first != 1
+                   : page_question_decode(rq_buf_bytes(&ex->body), &asked) && asked.follows)
                 http_conn_unwatch(ex->conn);
         if (put_question(&ex->op->more, rq_buf_bytes(&ex->body)) < 0) {
                 api_refuse(ex, 503, ERROR_OVERLOADED, "out of memory");
@@ -32,7 +36,7 @@ static void complete(exchange *ex) {
         ex->op->way = WAY_READ;
         ex->op->level = READ_LINEARIZABLE;
         ex->op->is_file = true;
-        ex->op->waits_for_news = p->min_index > 0;
+        ex->op->waits_for_news = is_new ? request.waits : p->min_index > 0;
         ex->op->file_type = "application/octet-stream";
         if (!p->has_timeout)
                 ex->deadline_us = ex->started_ns / 1000 + PATIENCE_US;

@@ -79,6 +79,7 @@ static const struct param {
         { "only", FLAG, FIELD(only), -1 },
         { "strict", FLAG, FIELD(strict), -1 },
         { "preserve_row_ids", TEXT, FIELD(preserve_row_ids), -1 },
+        { "mirror", TEXT, FIELD(mirror), -1 },
 #undef FIELD
 };
 

@@ -21,7 +21,7 @@ typedef struct params {
         bool has_q, has_session, has_key, has_null, has_freshness, has_timeout, has_linearizable_timeout;
         /* Decoded, and inside the parsed text; empty if absent. */
         rq_bytes q, session, level, key, ver, fmt, tables, databases, reader, from, to, as_of, branch;
-        rq_bytes preserve_row_ids;
+        rq_bytes preserve_row_ids, mirror;
         /* Of a load. */
         rq_bytes encoding, table, separator, header, decimal, numbers, escape, null, on_error, ask, preview;
         rq_bytes named;                      /* not of the query: of a path /session/NAME/... */
