@@ -2260,6 +2260,43 @@ paths:
         '501': {$ref: '#/components/responses/Older'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
+  /mirrors:
+    get:
+      operationId: mirrors
+      summary: List the mirrors that any node has served in the last 7 days
+      tags: [Loads and backups]
+      description: |
+        Each entry of `mirrors` has these fields. One that is not known is `null`.
+
+        | field | meaning |
+        |---|---|
+        | `database`, `name`, `user`, `token_id` | which mirror it is. Mirrors before version 0.7 have no name |
+        | `address`, `via` | where its last request came from. With `via`, that proxy has reported the address in `X-Forwarded-For` |
+        | `node` | the node that got its last request |
+        | `state` | [`current`, `catching_up`, `first_copy` or `silent`](monitoring.md#mirrors) |
+        | `index` | the log index of its file, or of the last update that it was sent |
+        | `lag_seconds` | the time since it was last known to be current |
+        | `last_contact_seconds` | the time since its last request began |
+
+        Below a base URL, only that database's mirrors are returned. A cluster user sees the databases on which it has `schema` and `backup`. With the permission `status`, `select` is enough.
+      security: [{basic: [query, status]}, {token: [query, status]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: '`mirrors`, the `nodes` that have reported theirs, and those that are `missing`'
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
   /boot:
     post:
       operationId: boot

@@ -119,7 +119,7 @@ static char *put_head(http_conn *conn, const http_head *head, size_t body_size) 
                 *p++ = ' ';
                 p = put(put(p, reason_of(head->status)), "\r\n");
         }
-        if (!head->is_relayed)
+        if (!head->is_relayed && !head->is_terse)
                 p = put_bytes(p, rq_buf_bytes(&server->common));
         if (head->content_type != NULL)
                 p = put_line(p, "Content-Type", head->content_type);

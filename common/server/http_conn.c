@@ -18,6 +18,7 @@ void http_conn_unwatch(http_conn *conn) { conn->watched.size = 0; }
 void http_conn_add_warning(http_conn *conn, rq_bytes field) { (void) rq_buf_append_bytes(&conn->warnings, field); }
 rq_bytes http_conn_warnings(const http_conn *conn) { return rq_buf_bytes(&conn->warnings); }
 void http_conn_count_as(http_conn *conn, unsigned place) { conn->request.counted_as = place; }
+void http_conn_omit_latency(http_conn *conn) { conn->request.omits_latency = true; }
 void http_conn_set_data(http_conn *conn, void *data) { conn->data = data; }
 void *http_conn_data(const http_conn *conn) { return conn->data; }
 size_t http_conn_queued(const http_conn *conn) { return transport_queued(&conn->transport); }
@@ -96,6 +97,13 @@ void http_conn_upgrade(http_conn *conn, rq_bytes head, const char *probe) {
 void http_conn_peer(const http_conn *conn, http_peer *ret_peer) {
         *ret_peer = (http_peer) {0};
         transport_peer(&conn->transport, ret_peer->key, ret_peer->text);
+}
+
+rq_bytes http_peer_host(const http_peer *peer) {
+        const char *colon = strrchr(peer->text, ':');
+        const size_t brackets = peer->text[0] == '[';
+        return colon != NULL ? rq_bytes_of(peer->text + brackets, (size_t) (colon - peer->text) - 2 * brackets)
+                             : rq_bytes_text(peer->text);
 }
 
 uint64_t http_conn_silence_us(const http_conn *conn) { return transport_silence_us(&conn->transport); }
@@ -182,7 +190,7 @@ void conn_before_answer(http_conn *conn) {
 void conn_answered(http_conn *conn) {
         const http_request *request = &conn->request;
         rq_assert(conn->answer != ANSWER_DONE);
-        if (request->counted_as != 0 && conn->probe == NULL)
+        if (request->counted_as != 0 && !request->omits_latency && conn->probe == NULL)
                 rq_histogram_add(&conn->server->metrics->endpoints[request->counted_as].took,
                                  rq_clock_mono_ns() - request->started_ns);
         conn->answer = ANSWER_DONE;

@@ -27,6 +27,7 @@ typedef struct http_request {
         rq_bytes read_level, read_freshness; /* X-Rq-Read-Level and X-Rq-Read-Freshness, likewise */
         rq_bytes namespaces;       /* the names in X-Namespace and X-Namespace-Bin, each after a comma; empty: none */
         rq_bytes last_event_id;    /* of an event stream that goes on; empty: none */
+        rq_bytes forwarded_for;    /* the beginning of X-Forwarded-For, unchecked; empty: none */
         rq_bytes request_id;       /* X-Request-Id, which the answer has, too; empty: none, or not fit to be shown */
         rq_bytes authorization;    /* only with http_limits.credentials; empty: none, or too long to be valid */
         rq_bytes websocket_key, websocket_protocols; /* of an offer to speak WebSocket; empty: there is none */
@@ -36,6 +37,7 @@ typedef struct http_request {
         uint64_t content_length;   /* if has_length */
         uint64_t started_ns;       /* monotonic: when the headers were complete */
         unsigned counted_as;       /* a place of http_metrics.endpoints; 0: no endpoint is known */
+        bool omits_latency;
 } http_request;
 
 /* The head of an answer. Texts are borrowed for the call. */
@@ -53,6 +55,7 @@ typedef struct http_head {
         const char *fields;        /* more fields, each with its end of line; NULL: none */
         bool is_relayed;           /* fields has another server's X-Rq-Error, X-Request-Id and, for HEAD,
                                     * Content-Length: none is added */
+        bool is_terse;             /* without the CORS and version fields, for a client on a metered link */
         bool close;                /* end the connection after this answer */
 } http_head;
 
@@ -81,6 +84,8 @@ rq_bytes http_conn_warnings(const http_conn *conn); /* all that were added */
 
 /* Says for which endpoint the request in work counts. */
 void http_conn_count_as(http_conn *conn, unsigned place);
+/* The request in work waits by design, so its duration is not measured. */
+void http_conn_omit_latency(http_conn *conn);
 
 /* A pointer for the code that answers. It is NULL at first and after an answer. */
 void http_conn_set_data(http_conn *conn, void *data);
@@ -96,7 +101,9 @@ enum {
 enum { HTTP_PEER_BYTES = 64, HTTP_PEER_KEY_BYTES = 9 };
 typedef struct http_peer { uint8_t key[HTTP_PEER_KEY_BYTES]; char text[HTTP_PEER_BYTES]; } http_peer;
 void http_conn_peer(const http_conn *conn, http_peer *ret_peer);
-/* The same for a numeric host:port. Anything else counts as a unix socket. */
+/* Its address without the port; borrowed. */
+rq_bytes http_peer_host(const http_peer *peer);
+/* The peer for a numeric host:port. Anything else counts as a unix socket. */
 void http_peer_of(const char *address, http_peer *ret_peer);
 
 /* Counts the connection for this owner, normally its request's database, until another claim. That may close an idle

@@ -17,7 +17,7 @@ static http_conn *conn_of(llhttp_t *parser) { return parser->data; }
 /* Fields that take no memory where they don't come. Of a longer value only the beginning counts. */
 enum { RARE_KEY, RARE_EVENT_ID, RARE_REQUEST_ID, RARE_WEBSOCKET_KEY, RARE_WEBSOCKET_PROTOCOLS, RARE_FETCH_SITE,
        RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_ATTEMPT, RARE_DEADLINE, RARE_NAMESPACE, RARE_NAMESPACE_BIN,
-       RARE_UPGRADE, RARE_WEBSOCKET_VERSION, RARE_READ_LEVEL, RARE_READ_FRESHNESS, RARE_COUNT };
+       RARE_UPGRADE, RARE_WEBSOCKET_VERSION, RARE_READ_LEVEL, RARE_READ_FRESHNESS, RARE_FORWARDED_FOR, RARE_COUNT };
 
 enum { HOST_BYTES_MAX = 300 }; /* more than a scheme, the longest DNS name and a port */
 
@@ -31,6 +31,7 @@ static const struct { const char *name; uint8_t name_size; uint16_t room; bool i
         [RARE_FETCH_SITE] = { NAME("sec-fetch-site"), 16, true }, /* the request would be let in */
         [RARE_ORIGIN] = { NAME("origin"), HOST_BYTES_MAX, true }, /* likewise */
         [RARE_FORWARDED_HOST] = { NAME("x-forwarded-host"), HOST_BYTES_MAX, false },
+        [RARE_FORWARDED_FOR] = { NAME("x-forwarded-for"), 64, false },
         [RARE_ATTEMPT] = { NAME("x-rq-attempt"), 24, true },
         [RARE_DEADLINE] = { NAME("x-rq-deadline"), 24, true },
         [RARE_NAMESPACE] = { NAME("x-namespace"), 128, true }, /* the request would reach another database */
@@ -316,6 +317,7 @@ static int on_headers_complete(llhttp_t *parser) {
                 .read_freshness = rare_of(conn, RARE_READ_FRESHNESS),
                 .namespaces = rare_of(conn, RARE_NAMESPACE),
                 .last_event_id = rare_of(conn, RARE_EVENT_ID),
+                .forwarded_for = rare_of(conn, RARE_FORWARDED_FOR),
                 .request_id = request_id_of(conn),
                 .authorization = rq_buf_bytes(&conn->in.authorization),
                 .websocket_key = rare_of(conn, RARE_WEBSOCKET_KEY),

@@ -37,12 +37,15 @@ bool validity_explain(X509_STORE_CTX *failed, const char *renew, char *text, siz
         const int error = X509_STORE_CTX_get_error(failed);
         const bool has_expired = error == X509_V_ERR_CERT_HAS_EXPIRED;
         const X509 *cert = X509_STORE_CTX_get_current_cert(failed);
-        char dates[VALIDITY_TEXT_BYTES];
+        char dates[VALIDITY_TEXT_BYTES], now[VALIDITY_DATE_BYTES];
         if (cert == NULL || (!has_expired && error != X509_V_ERR_CERT_NOT_YET_VALID))
                 return false;
         const bool is_ca = X509_STORE_CTX_get_error_depth(failed) > 0;
-        (void) snprintf(text, size, "%s %s: %s", is_ca ? "the certificate of its CA" : "its certificate",
+        (void) snprintf(text, size, "%s %s: if this machine's clock (%s) is wrong, set it; otherwise %s",
+                        is_ca ? "the certificate of its CA" : "its certificate",
                         validity_text(validity_of(cert), has_expired ? INT64_MAX : INT64_MIN, dates),
-                        !has_expired ? VALIDITY_CLOCK_REMEDY : is_ca ? "install a renewed CA certificate here" : renew);
+                        validity_date(time(NULL), now),
+                        !has_expired ? VALIDITY_CLOCK_REMEDY " of its issuer"
+                        : is_ca      ? "install a renewed CA certificate here" : renew);
         return true;
 }

@@ -27,7 +27,8 @@ const char *validity_date(int64_t at_s, char text[static VALIDITY_DATE_BYTES]);
 const char *validity_text(validity v, int64_t now_s, char text[static VALIDITY_TEXT_BYTES]);
 
 /* If a verification has failed on a date, writes the cause and the remedy about the peer ("its certificate has expired
- * …"), and returns true. renew: the remedy for expiry. */
+ * …"), and returns true. It names this machine's time: a device may have booted with any. renew: the remedy for
+ * expiry. */
 bool validity_explain(struct x509_store_ctx_st *failed, const char *renew, char *text, size_t size);
 
 #endif

@@ -35,7 +35,7 @@ _rqctl() {
         --baseline --databases --dry-run --force --jobs --sort --status --with-owner
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else
-      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror mirrors node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")
     fi ;;
   esac
 }

@@ -75,7 +75,7 @@ complete -c rqctl -l plot -r -F -d 'bench: write the latency distribution as SVG
 complete -c rqctl -s v -l version -d 'print the version'
 complete -c rqctl -s h -l help -d 'list commands and options'
 
-complete -c rqctl -n __fish_use_subcommand -x -a 'access backup bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror node nodes queries recover restore revoke role snapshot status token undo user whoami'
+complete -c rqctl -n __fish_use_subcommand -x -a 'access backup bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror mirrors node nodes queries recover restore revoke role snapshot status token undo user whoami'
 complete -c rqctl -n '__fish_seen_subcommand_from certificates' -x -a 'renew'
 complete -c rqctl -n '__fish_seen_subcommand_from clock' -x -a 'confirm reset'
 complete -c rqctl -n '__fish_seen_subcommand_from database' -x -a 'concurrent create drop fork limit list purge read-only restore undrop urls usage'

@@ -4,6 +4,7 @@
 
 #include "alarms/alarm_watch.h"
 #include "api/drain.h"
+#include "api/pages.h"
 #include "base/cleanup.h"
 #include "catalog_names.h"
 #include "cluster/access_refresh.h"
@@ -39,6 +40,7 @@ static void node_changed(gateway *gw) {
         access_refresh_on_node_state(gw);
         queue_on_node_state(gw, leader_found);
         exchange_tell_node_state(gw);
+        pages_on_node_state(gw);
         if (gw->on_node != NULL)
                 gw->on_node(gw->on_node_arg);
 }

@@ -8,6 +8,7 @@
 #include "api/drain.h"
 #include "api/endpoints.h"
 #include "api/hrana_socket.h"
+#include "api/pages.h"
 #include "api/recheck.h"
 #include "auth/password_thread.h"
 #include "base/cleanup.h"
@@ -81,6 +82,7 @@ static rq_err check_join_as(const gateway *gw) {
 static void on_users_changed(void *arg) {
         join_users_tell(arg);
         hrana_socket_on_users(arg);
+        pages_on_users(arg);
 }
 
 static rq_err open_http(gateway *gw) {
@@ -162,6 +164,7 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         rq_list_init(&gw->node_waits);
         rq_list_init(&gw->holdings);
         usage_init(&gw->usage);
+        mirror_table_init(&gw->mirrors);
         gw->leaderless_since_us = gw->started_mono_us;
         endpoints_name_metrics(&gw->metrics);
         rq_list_init(&s->locks.all);
@@ -176,6 +179,8 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
                 r = restore_wait_init(gw);
         if (r >= 0)
                 r = drain_init(gw);
+        if (r >= 0)
+                r = pages_init(gw);
         if (r >= 0 && (gw->hrana = hrana_streams_new()) == NULL)
                 r = RQ_ENOMEM;
         if (r >= 0 && (gw->idle_transactions = idle_transactions_new(call_discard)) == NULL)
@@ -243,6 +248,7 @@ gateway *gateway_free(gateway *gw) {
         gw->idle_transactions = idle_transactions_free(gw->idle_transactions);
         rq_timer_done(&gw->recheck_timer);
         usage_done(&gw->usage);
+        pages_done(gw);
         response_budget_done(gw);
         shares_done(gw);
         (void) access_free(gw->access);

@@ -172,6 +172,8 @@ const control_task task_table[] = {
           .run = control_mirror_status, .least = 1, .most = 1 },
         { "mirror wait", "FILE INDEX", "wait until a mirror has the write with this raft_index",
           .run = control_mirror_wait, .least = 2, .most = 2 },
+        { "mirrors", "", "list the mirrors that the cluster has served lately, with their lag",
+          .run = control_mirrors },
 
         { "doctor", "[-- OPTION...]", "check this machine and its node", .run = control_doctor, .most = -1,
           .group = "Troubleshooting" },
@@ -190,7 +192,7 @@ bool task_takes_database(const control_task *task) {
         static const char *const names[] = {
                 "foreign-keys", "foreign-keys on", "foreign-keys off", "foreign-keys check", "backup", "dump", "load",
                 "restore", "history", "undo", "history on", "history off", "history forget", "mirror", "bench",
-                "grant", "revoke", "migrate", "database usage",
+                "grant", "revoke", "migrate", "database usage", "mirrors",
         };
         for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
                 if (is_same(task->name, names[i]))

@@ -133,6 +133,8 @@
             MAY(ALL),                    CLUSTER(ALL),            TEXT, 4096,      NOTHING)         \
         ROW(usage,                   "/usage",                EXACT,  GET,                          \
             MAY(QUERY) | MAY(STATUS),    ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
+        ROW(mirrors,                 "/mirrors",              EXACT,  GET,                          \
+            MAY(QUERY) | MAY(STATUS),    ANYBODY,                 TEXT, BODY_NONE, NOTHING)         \
         ROW(namespaces,              "/v1/namespaces/",       PREFIX, POST | DELETE,                \
             MAY(ALL),                    CLUSTER(ALL),            TEXT, 16384,     NOTHING)         \
         ROW(access_read,             "/access",               EXACT,  GET,                          \
@@ -303,6 +305,7 @@ static const struct {
         SCOPE(home, NODE),                SCOPE(console_bare, NODE),
         SCOPE(console, NODE),             SCOPE(console_rights, NODE),
         SCOPE(restore, DATABASE),         SCOPE(usage, DATABASE),
+        SCOPE(mirrors, DATABASE),
 #undef SCOPE
 };
 

@@ -127,7 +127,7 @@ static void list(exchange *own) {
                 return;
         }
         for (uint32_t cursor = 0; (ex = exchange_next(pool, &cursor)) != NULL;)
-                if (ex != own && connected(ex) != NULL)
+                if (ex != own && connected(ex) != NULL && !ex->op->waits_for_news) /* GET /mirrors lists those */
                         found[count++].ex = ex;
         qsort(found, count, sizeof *found, by_database);
         for (size_t i = 1; i < count; i++)

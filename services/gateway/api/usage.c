@@ -30,12 +30,15 @@ static int by_number(const void *key, const void *element) {
         return (x > y) - (x < y);
 }
 
-static void on_usage(exchange *ex, const uint8_t *of_node) {
+static void on_usage(exchange *ex, const roll_member *from, rq_bytes rows) {
         const report *all = exchange_own(ex);
-        const uint64_t number = usage_row_database(of_node);
-        row *found = bsearch(&number, all->rows, all->count, sizeof(row), by_number);
-        if (found != NULL)
-                usage_add_row(&found->counts, of_node);
+        (void) from;
+        for (size_t at = 0; at + USAGE_ROW_BYTES <= rows.size; at += USAGE_ROW_BYTES) {
+                const uint64_t number = usage_row_database(rows.data + at);
+                row *found = bsearch(&number, all->rows, all->count, sizeof(row), by_number);
+                if (found != NULL)
+                        usage_add_row(&found->counts, rows.data + at);
+        }
 }
 
 static rq_err put_row(rq_buf *out, const char *before, const row *r) {
@@ -79,9 +82,9 @@ static void on_counted(exchange *ex, const roll *members) {
 static void ask_members(exchange *ex) {
         const report *all = exchange_own(ex);
         const roll_question question = {
-                .wait_us = REPLY_WAIT_US, .skips_unreachable = true, .on_usage = on_usage,
-                .first_database = all->rows[0].number,
-                .last_database = all->count > 0 ? all->rows[all->count - 1].number : 0,
+                .topic = ROLL_OF_USAGE, .wait_us = REPLY_WAIT_US, .skips_unreachable = true, .on_rows = on_usage,
+                .first = all->rows[0].number,
+                .last = all->count > 0 ? all->rows[all->count - 1].number : 0,
         };
         roll_call_start(ex, question, on_counted);
 }

@@ -73,6 +73,11 @@ static access_owner owner_of(const access_control *a, const rq_user *user) {
                                 .may = user->may | ROUTE_ANY_USER | ROUTE_NAMED };
 }
 
+uint64_t access_file_user(const access_control *a, rq_bytes name, rq_permissions needs) {
+        const rq_user *user = a->users != NULL && name.size > 0 ? rq_users_find(a->users, name) : NULL;
+        return user != NULL && rq_permissions_cover(user->may | everybody(a), needs) ? owner_of(a, user).owner | 1 : 0;
+}
+
 static access_answer answer_of(access_control *a, rq_permissions may, rq_permissions needed) {
         bool covered = rq_permissions_cover(may, needed);
         if (covered)

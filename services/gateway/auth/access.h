@@ -85,6 +85,8 @@ bool access_is_on(const access_control *a); /* there is a file, or access contro
 bool access_has_file(const access_control *a);
 bool access_file_has_admin(const access_control *a);      /* a named user with `all` */
 bool access_file_has_user(const access_control *a, const char *name);
+/* Changes with the password of this user of the file. 0: there is no such user, or it lacks these permissions. */
+uint64_t access_file_user(const access_control *a, rq_bytes name, rq_permissions needs);
 rq_permissions access_everybody(const access_control *a); /* what "*" may; without a file, all */
 
 #endif

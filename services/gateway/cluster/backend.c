@@ -36,6 +36,11 @@ static uint64_t now_us(void) { return rq_clock_mono_us(); }
 
 /* --- the end of an exchange ------------------------------------------------- */
 
+const failure_answer backend_wait_has_no_leader = {
+        .status = 503, .error = ERROR_NO_LEADER, .retry_after_s = 1,
+        .text = "leader not found: this node cannot tell whether the database has changed, ask another one",
+};
+
 static void finish_failed(exchange *ex, const failure_answer *answer) {
         gateway *gw = ex->gw;
         http_conn *conn = ex->conn;
@@ -44,8 +49,12 @@ static void finish_failed(exchange *ex, const failure_answer *answer) {
         ex->op->done_status = (result_status) {0};
         if (ex->op->waits_for_news && ex->state != EX_STREAMING &&
             (ex->op->failed_for == FAILED_TIMEOUT || answer->error == ERROR_CANCELED)) {
-                api_answer_empty(ex, 204);
-                return;
+                if (leader_is_known(gw)) {
+                        api_respond(ex, &(http_head) { .status = 204, .is_terse = true }, (rq_bytes) {0},
+                                    (rq_bytes) {0});
+                        return;
+                }
+                answer = &backend_wait_has_no_leader;
         }
         tally_failure(ex, answer->error);
         if (answer->server_error)

@@ -57,4 +57,7 @@ void backend_doubt_database(exchange *ex);
 /* After permit_check() has passed: cuts a read's response if its user has lost a privilege in the database. */
 void backend_recheck(exchange *ex);
 
+/* For a request that waits for a change (operation.waits_for_news) at a node without a leader. */
+extern const failure_answer backend_wait_has_no_leader;
+
 #endif

@@ -127,6 +127,7 @@ static rq_err pass_on_file(exchange *ex, const result_header *result, rq_bytes p
                 return RQ_OK;
         }
         http_conn *conn = ex->conn;
+        ex->op->done_index = result->index;
         if (ex->endpoint->functions->sent != NULL && result->status.error == ERROR_NONE)
                 ex->endpoint->functions->sent(ex);
         exchange_free(ex);

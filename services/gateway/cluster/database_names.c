@@ -114,6 +114,7 @@ static void take_present(gateway *gw, const Rq__AccessState *state) {
         for (size_t at = 0; at < dropped.size; at += sizeof number) {
                 memcpy(&number, dropped.data + at, sizeof number);
                 usage_remove_database(&gw->usage, number);
+                mirror_table_drop(&gw->mirrors, number);
                 database_forget(gw, number);
         }
 }

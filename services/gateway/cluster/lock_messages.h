@@ -25,7 +25,7 @@ typedef enum lock_message_type {
         LOCK_GRANT      = 6,
         LOCK_LOCAL_ONLY = 7,  /* some member knows no write lock, so it covers only the receiver's own writes */
         LOCK_RECALL     = 13, /* others wait, so don't keep it between transactions; since version 0.6 */
-        /* 10, 11, 16 and 17 belong to roll_call.c, and 240 and 241 to the relay in consensus. */
+        /* 10, 11 and 16 to 19 belong to roll_call.c, and 240 and 241 to the relay in consensus. */
 } lock_message_type;
 
 /* Encoded as the type, the transaction and, unless it is 0, the number of the database. */

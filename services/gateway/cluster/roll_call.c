@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/clock.h"
 #include "base/keyed_hash.h"
 #include "cluster/documents.h"
 #include "consensus.pb-c.h"
@@ -12,9 +13,10 @@
  * ROLL_REPLY:   1 u8 has_admin   4 u32 everybody   16 u64 enforced index   24 u64 hash of the node id
  * USAGE_CALL:   16 u64 first database   24 u64 last database
  * USAGE_REPLY:  16 u64 that first database   24 u64 hash of the node id   32 u64 the next one to ask for; 0: none
- *               40 u64 start of the gateway   48 rows */
-enum { ROLL_CALL = 10, ROLL_REPLY = 11, USAGE_CALL = 16, USAGE_REPLY = 17 };
-enum { USAGE_HEAD_BYTES = 48, DETOUR_BYTES = 16 /* that consensus may add */ };
+ *               40 u64 start of the gateway   48 rows
+ * MIRRORS_CALL and MIRRORS_REPLY are the same, with the positions and the database of mirror_table_write(). */
+enum { ROLL_CALL = 10, ROLL_REPLY = 11, USAGE_CALL = 16, USAGE_REPLY = 17, MIRRORS_CALL = 18, MIRRORS_REPLY = 19 };
+enum { ROWS_HEAD_BYTES = 48, DETOUR_BYTES = 16 /* that consensus may add */ };
 enum { MESSAGE_BYTES = 32, ADDRESS_BYTES_MAX = 64, PAUSE_FIRST_US = 2000, PAUSE_MAX_US = 200000 };
 
 /* Consensus acknowledges under this id. 0 and small numbers belong to the write lock. */
@@ -75,19 +77,21 @@ static void finish(exchange *ex) {
 
 static const exchange_wait for_replies = { .on_deadline = finish };
 
-static void send_question(exchange *ex, uint64_t member, uint64_t first_database) {
+static void send_question(exchange *ex, uint64_t member, uint64_t first) {
+        static const uint8_t types[] = { [ROLL_OF_ACCESS] = ROLL_CALL, [ROLL_OF_USAGE] = USAGE_CALL,
+                                         [ROLL_OF_MIRRORS] = MIRRORS_CALL };
         const roll_question *q = &own_call(ex)->question;
-        uint8_t message[MESSAGE_BYTES] = { q->on_usage != NULL ? USAGE_CALL : ROLL_CALL };
+        uint8_t message[MESSAGE_BYTES] = { types[q->topic] };
         rq_put_u64(message + 8, ex->id);
-        rq_put_u64(message + 16, first_database);
-        rq_put_u64(message + 24, q->last_database);
+        rq_put_u64(message + 16, first);
+        rq_put_u64(message + 24, q->last);
         send_message(ex->gw, member, message, sizeof message);
 }
 
 static void ask(void *arg) {
         exchange *ex = arg;
         call *c = own_call(ex);
-        send_question(ex, 0, c->question.first_database);
+        send_question(ex, 0, c->question.first);
         rq_timer_set(&c->repeat, c->pause_us);
         c->pause_us = c->pause_us < PAUSE_MAX_US / 2 ? 2 * c->pause_us : PAUSE_MAX_US;
 }
@@ -109,7 +113,7 @@ static void on_members_known(exchange *ex) {
                 (void) snprintf(m->id, sizeof m->id, "%s", id);
                 m->is_reachable = json_is_true(json_object_get(node, "reachable"));
                 m->is_replica = json_is_true(json_object_get(node, "read_replica"));
-                m->next_database = c->question.first_database;
+                m->next = c->question.first;
         }
         if (c->count == 0) {
                 finish(ex);
@@ -128,7 +132,7 @@ void roll_call_start(exchange *client, roll_question question, roll_call_done *d
                 return;
         }
         *c = (call) { .client_id = client->id, .done = done, .question = question,
-                      .pause_us = question.on_usage != NULL ? PAUSE_MAX_US : PAUSE_FIRST_US };
+                      .pause_us = question.on_rows != NULL ? PAUSE_MAX_US : PAUSE_FIRST_US };
         *(call **) exchange_own(ex) = c;
         ex->on_free = on_free;
         exchange_hold(client, &for_call, question.wait_us + CLIENT_MARGIN_US);
@@ -144,17 +148,22 @@ static void reply(gateway *gw, uint64_t member, const uint8_t *question) {
         send_message(gw, member, message, sizeof message);
 }
 
-static void reply_usage(gateway *gw, uint64_t member, const uint8_t *question) {
-        uint8_t message[ROLL_MESSAGE_BYTES_MAX - DETOUR_BYTES] = { USAGE_REPLY };
+static void reply_rows(gateway *gw, uint64_t member, const uint8_t *question) {
+        enum { ROWS_BYTES = ROLL_MESSAGE_BYTES_MAX - DETOUR_BYTES - ROWS_HEAD_BYTES };
+        const bool is_usage = question[0] == USAGE_CALL;
+        uint8_t message[ROWS_HEAD_BYTES + ROWS_BYTES] = { is_usage ? USAGE_REPLY : MIRRORS_REPLY };
+        uint8_t *rows = message + ROWS_HEAD_BYTES;
+        const uint64_t last = rq_get_u64(question + 24);
         uint64_t next = rq_get_u64(question + 16);
-        const size_t size = usage_write_rows(&gw->usage, &next, rq_get_u64(question + 24), message + USAGE_HEAD_BYTES,
-                                             sizeof message - USAGE_HEAD_BYTES);
+        const size_t size = is_usage ? usage_write_rows(&gw->usage, &next, last, rows, ROWS_BYTES)
+                                     : mirror_table_write(&gw->mirrors, &next, last, rq_clock_mono_us(), rows,
+                                                          ROWS_BYTES);
         memcpy(message + 8, question + 8, 16);
         rq_put_u64(message + 24, hash_of(gw->node.node_id));
         rq_put_u64(message + 32, next);
         rq_put_u64(message + 40, gw->started_wall_us);
         if (size != SIZE_MAX && gw->node.feature_level >= OPERATOR_LEVEL)
-                send_message(gw, member, message, USAGE_HEAD_BYTES + size);
+                send_message(gw, member, message, ROWS_HEAD_BYTES + size);
 }
 
 static void take_access(const call *c, roll_member *m, const uint8_t *message) {
@@ -164,23 +173,22 @@ static void take_access(const call *c, roll_member *m, const uint8_t *message) {
 }
 
 /* Each new page asks for the next. So does a repeat of the first page, in case a later message was lost. */
-static void take_usage(exchange *ex, roll_member *m, uint64_t member, rq_bytes message) {
+static void take_rows(exchange *ex, roll_member *m, uint64_t member, rq_bytes message) {
         const roll_question *q = &own_call(ex)->question;
         const uint64_t first = rq_get_u64(message.data + 16);
-        const bool is_new = first == m->next_database;
+        const bool is_new = first == m->next;
         exchange *client = client_of(ex);
-        if (m->is_confirmed || client == NULL || q->on_usage == NULL || message.size < USAGE_HEAD_BYTES)
+        if (m->is_confirmed || client == NULL || q->on_rows == NULL || message.size < ROWS_HEAD_BYTES)
                 return;
         if (is_new) {
-                for (size_t at = USAGE_HEAD_BYTES; at + USAGE_ROW_BYTES <= message.size; at += USAGE_ROW_BYTES)
-                        q->on_usage(client, message.data + at);
-                m->next_database = rq_get_u64(message.data + 32);
+                q->on_rows(client, m, rq_bytes_of(message.data + ROWS_HEAD_BYTES, message.size - ROWS_HEAD_BYTES));
+                m->next = rq_get_u64(message.data + 32);
                 m->started_us = rq_get_u64(message.data + 40);
-                m->is_confirmed = m->next_database == 0;
+                m->is_confirmed = m->next == 0;
                 exchange_hold(ex, &for_replies, q->wait_us);
         }
-        if (!m->is_confirmed && (is_new || first == q->first_database))
-                send_question(ex, member, m->next_database);
+        if (!m->is_confirmed && (is_new || first == q->first))
+                send_question(ex, member, m->next);
 }
 
 static void take_reply(gateway *gw, uint64_t member, rq_bytes message) {
@@ -192,8 +200,8 @@ static void take_reply(gateway *gw, uint64_t member, rq_bytes message) {
         for (roll_member *m = c->members; m < c->members + c->count; m++) {
                 if (hash_of(m->id) == rq_get_u64(message.data + 24)) {
                         m->has_replied = true;
-                        if (message.data[0] == USAGE_REPLY)
-                                take_usage(ex, m, member, message);
+                        if (message.data[0] != ROLL_REPLY)
+                                take_rows(ex, m, member, message);
                         else
                                 take_access(c, m, message.data);
                 }
@@ -206,8 +214,8 @@ static void take_reply(gateway *gw, uint64_t member, rq_bytes message) {
 
 bool roll_call_take(gateway *gw, const ipc_frame *frame) {
         const uint8_t type = frame->payload.size >= MESSAGE_BYTES ? frame->payload.data[0] : 0;
-        const bool is_reply = type == ROLL_REPLY || type == USAGE_REPLY;
-        if (!is_reply && type != ROLL_CALL && type != USAGE_CALL)
+        const bool is_reply = type == ROLL_REPLY || type == USAGE_REPLY || type == MIRRORS_REPLY;
+        if (!is_reply && type != ROLL_CALL && type != USAGE_CALL && type != MIRRORS_CALL)
                 return frame->request_id == FRAME_ID;
         Rq__Turn *from = rq__turn__unpack(NULL, frame->body.size, frame->body.data);
         const uint64_t member = from != NULL ? from->member : 0;
@@ -215,6 +223,6 @@ bool roll_call_take(gateway *gw, const ipc_frame *frame) {
         if (member != 0 && is_reply)
                 take_reply(gw, member, frame->payload);
         else if (member != 0 && gw->node.known)
-                (type == ROLL_CALL ? reply : reply_usage)(gw, member, frame->payload.data);
+                (type == ROLL_CALL ? reply : reply_rows)(gw, member, frame->payload.data);
         return true;
 }

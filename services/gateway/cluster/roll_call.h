@@ -1,6 +1,6 @@
-/* Asks the gateway of every full node a question: which access catalog it enforces and what its users file allows, or
- * what it has counted for each database. The messages travel like those of lock_messages.h. They may be lost, so the
- * question is repeated. */
+/* Asks the gateway of every full node a question: which access catalog it enforces and what its users file allows, what
+ * it has counted for each database, or which mirrors it has served. The messages travel like those of lock_messages.h.
+ * They may be lost, so the question is repeated. */
 #ifndef RQ_GATEWAY_ROLL_CALL_H
 #define RQ_GATEWAY_ROLL_CALL_H
 
@@ -13,11 +13,11 @@ typedef struct roll_member {
         bool is_reachable;        /* when the call began */
         bool is_replica;
         bool has_replied;         /* otherwise what follows is zero */
-        bool is_confirmed;        /* it enforces the index that was asked for, or has sent all of its usage */
+        bool is_confirmed;        /* it enforces the index that was asked for, or has sent all of its rows */
         bool has_admin;           /* its users file has a user with `all` */
         rq_permissions everybody; /* what "*" may do there */
         uint64_t started_us;      /* of usage: since when it has counted, by its own clock */
-        uint64_t next_database;   /* of usage: it has sent the rows below this number */
+        uint64_t next;            /* it has sent the rows below this position */
 } roll_member;
 
 typedef struct roll {
@@ -25,13 +25,20 @@ typedef struct roll {
         size_t count;               /* 0: the members are not known */
 } roll;
 
+typedef enum roll_topic {
+        ROLL_OF_ACCESS,
+        ROLL_OF_USAGE,   /* rows of core/usage.h, from OPERATOR_LEVEL on */
+        ROLL_OF_MIRRORS, /* rows of core/mirror_table.h. Nodes before 0.7 don't reply */
+} roll_topic;
+
 typedef struct roll_question {
+        roll_topic topic;
         uint64_t index;         /* of the access catalog; 0: any */
         uint64_t wait_us;
         bool skips_unreachable; /* don't wait for voters without a connection; such replicas are never waited for */
-        /* Asks for the usage of these databases instead, from OPERATOR_LEVEL on. Gets each row (core/usage.h) once. */
-        void (*on_usage)(exchange *client, const uint8_t *row);
-        uint64_t first_database, last_database;
+        /* For a topic with rows. Gets each of them once. */
+        void (*on_rows)(exchange *client, const roll_member *from, rq_bytes rows);
+        uint64_t first, last;   /* of usage: a range of databases. Of mirrors: position 1, and the database */
 } roll_question;
 
 /* result: borrowed for the call, which may come before roll_call_start() returns. */

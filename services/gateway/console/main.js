@@ -11,6 +11,7 @@ import { schemaPage } from "./schema/page.js";
 import { clusterPage } from "./cluster/page.js";
 import { showAlarms } from "./cluster/alarms.js";
 import { activityPage } from "./activity/page.js";
+import { mirrorsPage } from "./mirrors/page.js";
 import { transferPage } from "./transfer/page.js";
 import { databasesPage } from "./databases/page.js";
 import { accessPage } from "./access/page.js";
@@ -22,7 +23,7 @@ import { accessPage } from "./access/page.js";
  */
 
 /** @type {PageKind[]} */
-const KINDS = [dataPage, sqlPage, schemaPage, clusterPage, activityPage, transferPage, databasesPage, accessPage];
+const KINDS = [dataPage, sqlPage, schemaPage, clusterPage, activityPage, mirrorsPage, transferPage, databasesPage, accessPage];
 const STATE_MS = 3000;
 
 /** @type {Map<string, Page>} */

@@ -49,6 +49,8 @@
         X(rq_http_sent_bytes_total, COUNTER, "", "Bytes sent in results")                                              \
         X(rq_queue_writes, GAUGE, "", "Pending queued writes")                                                         \
         X(rq_queue_bytes, GAUGE, "", "Size of the pending queued writes")                                              \
+        X(rq_mirrors, GAUGE, "state",                                                                                  \
+          "Mirrors that this node has served in the last 7 days: current, catching_up, first_copy or silent")          \
         GROUP("Cluster")                                                                                               \
         X(rq_leader, GAUGE, "", "1 if this node is the leader; otherwise 0")                                           \
         X(rq_leader_known, GAUGE, "", "1 if this node knows which node is the leader; otherwise 0")                    \

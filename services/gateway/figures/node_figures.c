@@ -330,6 +330,14 @@ static void put_statements(const metrics *m, figure_writer *w) {
                         w->value(w, labelled("endpoint", m->server.endpoints[i].path), (double) m->statements[i]);
 }
 
+static void put_mirrors(gateway *gw, figure_writer *w) {
+        size_t counts[MIRROR_PHASES];
+        mirror_table_count(&gw->mirrors, rq_clock_mono_us(), counts);
+        begin(w, METRIC_rq_mirrors);
+        for (mirror_phase phase = 0; phase < MIRROR_PHASES; phase++)
+                w->value(w, labelled("state", mirror_phase_name(phase)), (double) counts[phase]);
+}
+
 /* --- by database -------------------------------------------------------------- */
 
 static double count_at(const usage_counts *counts, size_t at, double scale) {
@@ -414,6 +422,7 @@ void node_figures_write(const exchange *ex, figure_writer *w) {
         json_decref(of_cdc);
         put_answers(&ex->gw->metrics, w);
         put_statements(&ex->gw->metrics, w);
+        put_mirrors(ex->gw, w);
         put_databases(ex, w);
         put_repairs(ex, w);
 }

@@ -13,6 +13,7 @@
 #include "base/steady_clock.h"
 #include "core/consistency.h"
 #include "core/metrics.h"
+#include "core/mirror_table.h"
 #include "core/usage.h"
 #include "server/wheel.h"
 #include "server/http_server.h"
@@ -142,6 +143,7 @@ typedef struct gateway {
         node_view node;
         metrics metrics;
         usage_table usage;
+        mirror_table mirrors;
         uint64_t started_wall_us, started_mono_us;
         uint64_t last_backup_wall_us; /* when the last backup was sent whole; 0: none was */
 
@@ -159,6 +161,7 @@ typedef struct gateway {
         rq_timer recheck_timer;       /* api/recheck.h */
         rq_list node_waits;           /* exchanges that wait for the node's state to change */
         uint64_t leaderless_since_us; /* monotonic; 0: a leader is known */
+        rq_timer leaderless_timer;    /* api/pages.h */
         struct write_queues *queues;  /* cluster/queue.h */
         struct write_locks *locks;    /* cluster/write_locks.h */
         struct size_trials *trials;   /* cluster/size_trials.h */

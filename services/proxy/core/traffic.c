@@ -13,7 +13,7 @@ enum { NAME_BYTES = TRAFFIC_NAME_BYTES, TRANSACTION_TOKEN_BYTES = 1 + 32 /* "t" 
 enum { GET = METHOD_GET, POST = METHOD_POST, PUT = METHOD_PUT, DELETE = METHOD_DELETE };
 enum { PROBE = METHOD_GET | METHOD_HEAD | METHOD_OPTIONS }; /* HAProxy checks with OPTIONS by default */
 enum { EXACT = 1, DATA = 2, PROTOBUF = 4, NODES = 8, MIXED = 16, VERSION = 32 };
-enum { HRANA_1 = 64, BEFORE_HRANA = 128 }; /* further flags */
+enum { HRANA_1 = 64, BEFORE_HRANA = 128, MIRROR = 256 }; /* further flags */
 
 /* The first match counts. As in a node, most paths match as prefixes. */
 static const struct route {
@@ -54,7 +54,7 @@ static const struct route {
         { "/db/backup",            GET,        TRAFFIC_DOWNLOAD,       DATA },
         { "/dump",                 GET,        TRAFFIC_DOWNLOAD,       DATA | EXACT },
         { "/backup",               GET,        TRAFFIC_DOWNLOAD,       DATA | EXACT },
-        { "/db/pages",             POST,       TRAFFIC_DOWNLOAD,       EXACT },
+        { "/db/pages",             POST,       TRAFFIC_DOWNLOAD,       EXACT | MIRROR },
         { "/export/",              GET,        TRAFFIC_DOWNLOAD,       0 },
         { "/nodes",                GET,        TRAFFIC_LOOKUP,         NODES },
         { "/leader",               GET,        TRAFFIC_LOOKUP,         NODES | EXACT },
@@ -252,6 +252,7 @@ static void read_route(traffic *t, unsigned method, rq_bytes path) {
         t->is_data = (r->flags & DATA) != 0;
         t->may_only_read = (r->flags & MIXED) != 0;
         t->is_version_check = (r->flags & VERSION) != 0;
+        t->is_mirror = (r->flags & MIRROR) != 0;
         t->lists_nodes = (r->flags & NODES) != 0;
         t->is_protobuf = (r->flags & PROTOBUF) != 0;
         if (t->is_session_url)

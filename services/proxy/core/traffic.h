@@ -55,6 +55,7 @@ typedef struct traffic {
         bool lists_nodes;     /* /nodes, /leader */
         bool may_only_read;   /* a TRAFFIC_WRITE whose body may have nothing but queries */
         bool is_version_check; /* of a libSQL client, before its first request */
+        bool is_mirror;       /* it may wait for a long time, and thousands do */
         bool is_data;         /* the node accepts min_index */
         traffic_errors errors; /* of requests that hrana/ does not handle */
         traffic_state state;

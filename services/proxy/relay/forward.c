@@ -178,6 +178,19 @@ static void on_complete(exchange *ex) {
         destroy(f);
 }
 
+/* A node lists each mirror with its address. Mirrors must leave the database's other requests some memory, as a request
+ * of medium size must. */
+static rq_err admit_mirror(forward *f) {
+        http_peer peer;
+        if (!budget_admits(&f->p->buffers.memory, http_conn_owner(f->conn), 1, BUDGET_MEDIUM_BYTES))
+                return RQ_EFULL;
+        if (http_conn_request(f->conn)->forwarded_for.size > 0)
+                return RQ_OK;
+        http_conn_peer(f->conn, &peer);
+        const rq_bytes host = http_peer_host(&peer);
+        return rq_buf_printf(&f->fields, "X-Forwarded-For: %.*s\r\n", (int) host.size, (const char *) host.data);
+}
+
 void forward_begin(proxy *p, http_conn *conn, const traffic *t) {
         static const exchange_events events = { .on_body = on_body, .on_complete = on_complete,
                                                 .on_drained = on_client_drained, .on_gone = on_gone };
@@ -197,6 +210,8 @@ void forward_begin(proxy *p, http_conn *conn, const traffic *t) {
                                            &f->fields);
         if (r >= 0 && !is_upload)
                 r = exchange_admit(p, conn);
+        if (r >= 0 && t->is_mirror)
+                r = admit_mirror(f);
         if (r < 0) {
                 refuse(f, r);
                 return;

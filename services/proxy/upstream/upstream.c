@@ -19,7 +19,8 @@ enum {
         FIRST_ACK_MS    = 5000,      /* a used connection that acknowledges nothing of a request for so long is dead */
         JIFFIES_MS      = 20,        /* by which the kernel's count of that time may be short */
         OWN_BYTES       = 16 * 1024, /* with the response's head */
-        IDLE_MAX        = 512,       /* for each node */
+        IDLE_MAX        = 512,       /* for each node. More stay briefly: a write ends all mirrors' waits at once */
+        SURPLUS_US      = 5 * 1000 * 1000,
         OPENING_MAX     = 16,        /* likewise, for tickets */
         SPARE_COUNT     = 4,         /* an owner leaves one idle for each that it uses, up to so many */
         PROBE_BUSY      = 4,         /* with so many in use, one stays idle for the probes */
@@ -163,8 +164,7 @@ static void end(upstream *u, bool is_clean) {
         void *arg = u->arg;
         end_use(u);
         if (is_clean && llhttp_should_keep_alive(&u->parser) && !u->is_incomplete && u->body.size == 0 &&
-            u->write_errno == 0 && transport_queued(&u->transport) == 0 && u->pool->idle_count < IDLE_MAX &&
-            u->generation == u->pool->generation) {
+            u->write_errno == 0 && transport_queued(&u->transport) == 0 && u->generation == u->pool->generation) {
                 enlist(u, false);
                 upstream_throttle(u, false);
         } else {
@@ -531,5 +531,11 @@ static void close_older(rq_list *list, uint64_t before_us) {
 void upstream_pool_close_idle(upstream_pool *pool, uint64_t before_us) {
         close_older(&pool->idle, before_us);
         close_older(&pool->opening, before_us);
+        while (pool->idle_count > IDLE_MAX) {
+                upstream *oldest = RQ_LIST_ENTRY(pool->idle.next, upstream, entry);
+                if (rq_clock_mono_us() - oldest->listed_us < SURPLUS_US)
+                        break;
+                destroy(oldest);
+        }
         serve_soon(pool);
 }

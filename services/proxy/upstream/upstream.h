@@ -41,7 +41,7 @@ rq_err upstream_pool_init(upstream_pool *pool, size_t limit);
 void upstream_pool_done(upstream_pool *pool);
 /* Requests in progress continue, but their connections are not used again. */
 void upstream_pool_set_address(upstream_pool *pool, const socket_address *address);
-/* Closes the connections that became idle, or began to open, before this time. */
+/* Closes the connections that became idle, or began to open, before this time, and surplus idle ones. */
 void upstream_pool_close_idle(upstream_pool *pool, uint64_t before_us);
 
 typedef struct upstream_failure {

@@ -10,6 +10,9 @@ void control_status(control *c, int count, char **words);
 /* consistency.c */
 void control_consistency(control *c, int count, char **words);
 
+/* mirrors.c */
+void control_mirrors(control *c, int count, char **words);
+
 /* requests.c */
 void control_requests(control *c, int count, char **words);
 void control_cancel(control *c, int count, char **words);

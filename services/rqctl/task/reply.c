@@ -29,7 +29,8 @@ bool reply_read(control *c, const http_request *request, reply *r) {
         if (r->answer.status == 404 && r->answer.error == ERROR_NONE)
                 session_error(&c->s, "the node has no /%.*s: upgrade all nodes to rq %s or later",
                               (int) strcspn(path, "/"), path,
-                              strncmp(path, "access", 6) == 0 ? "0.5" : strncmp(path, "data", 4) == 0 ? "0.4" : "0.6");
+                              strncmp(path, "access", 6) == 0 ? "0.5" : strncmp(path, "data", 4) == 0 ? "0.4"
+                              : strstr(path, "mirrors") != NULL ? "0.7" : "0.6");
         else if (r->answer.status != 200 && r->answer.status != 201)
                 session_refused(&c->s, &r->answer, strcmp(method, "GET") != 0);
         else if (rq_buf_append_bytes(&r->json, rq_buf_bytes(&r->answer.body)) < 0 ||

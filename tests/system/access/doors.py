@@ -51,6 +51,7 @@ DOORS = [
     ("backup", "GET", "/db/backup?as_of=-1s", None, "past backup"), ("backup", "GET", "/db/backup?branch=" + ID, None, "branch backup"),
     ("archive", "GET", "/backup", None, "all"), ("backup", "GET", "/dump", None, "backup"),
     ("pages", "POST", "/db/pages", b"", "backup"), ("load", "POST", "/db/load", b"DELETE FROM t;", "load"), ("boot", "POST", "/boot", b"x", "load"),
+    ("mirrors", "GET", "/mirrors", None, ANYBODY),
     ("stats", "GET", "/db/stats", None, "select status"), ("stats_reset", "DELETE", "/db/stats", None, "all"),
     ("database_list", "GET", "/databases", None, ANYBODY), ("database_show", "GET", "/databases/default", None, GRANT),
     ("database_change", "PUT", "/databases/made", None, "all"), ("database_change", "POST", "/databases/default/fork/copy", None, "all"),

@@ -224,7 +224,7 @@ def the_ca_of_a_single_node_expires(c):
     c.check(node.log_says(f'the CA "rq nodes CA" in {c.directory.resolve()}/n1/nodes-ca.pem {EXPIRED}'), "the log lacks the CA")
     proxy = c.proxy([node])
     wait_for("the proxy's status", HANG, lambda: "the certificate of its CA " + EXPIRED in json.dumps(proxy.status()))
-    c.expect(1, "rqctl status", "the certificate of its CA " + EXPIRED)
+    c.expect(1, "rqctl status", "the certificate of its CA " + EXPIRED + ": if this machine's clock (2")
     c.check("CA's certificate was valid until Jan  2 03:04:05 2020" in c.django_error(node), "Django: " + c.django_error(node))
     c.expect(0, f"cp -r cluster copy; rqctl node add --dir copy n2=127.0.0.1:{free_port(2)}", "the CA expires before")
     c.expect(0, RENEW, "Renewed the CA in cluster/nodes-ca.pem", "clients and proxies have " + EXPIRED)
@@ -237,7 +237,7 @@ def the_ca_of_a_single_node_expires(c):
 
     c.redate("n1/http-cert.pem", FUTURE, "20910101000000Z")
     c.check(node.log_says(f"n1/http-cert.pem {NOT_YET}"), "the log lacks a certificate from the future")
-    c.expect(1, "rqsql 'SELECT 1'", NOT_YET, "check the clocks")
+    c.expect(1, "rqsql 'SELECT 1'", NOT_YET, "check the clocks", "if this machine's clock (2", "is wrong, set it")
     c.check("is valid from Jan  2 03:04:05 2090" in c.django_error(node), "Django: " + c.django_error(node))
 
 

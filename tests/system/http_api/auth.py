@@ -68,6 +68,7 @@ ENDPOINTS = [
     ("GET", "/nodes", None, {"status"}, 200),
     ("GET", "/debug/vars", None, {"status"}, 200),
     ("GET", "/metrics", None, {"status"}, 200),
+    ("GET", "/mirrors", None, {"query", "status"}, 200),
     ("GET", "/db/stats", None, {"status"}, 200),
     ("DELETE", "/db/stats", None, {"all"}, 204),
     ("GET", "/licenses", None, {"status"}, 200),

@@ -186,6 +186,7 @@ SERVED = {
     "catalog_switch": (NEITHER, switch("/db/concurrent"), lambda b: b.json("PUT", "/db/read-only") and b.ask("DELETE", "/db/read-only")),
     "restore": (NEITHER, lambda b: b.ask("POST", "/db/restore?as_of=%d" % touched(b))),
     "usage": (NEITHER, plain("GET", "/usage")),
+    "mirrors": (NEITHER, plain("GET", "/mirrors")),
     "foreign_keys_check": (NEITHER, plain("GET", "/db/foreign-keys/check")),
     "branch": (READS, lambda b: b.ask("POST", "/db/query?branch=" + branch(b), ["SELECT v FROM t"])),
     "branch_changes": (READS, lambda b: b.ask("GET", "/db/branches/%s/changes" % branch(b))),

@@ -200,7 +200,7 @@ def database_owner(c):
     b, url = c.browser(), f"http://{login('shop', token)}{admin.node.address()}"
     console = Console(b, url)
     b.one(".empty button", "New table")
-    c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup", "Databases"], f"pages: {shown(b, 'nav a')}")
+    c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Mirrors", "Load & backup", "Databases"], f"pages: {shown(b, 'nav a')}")
     console.page("SQL")
     console.run("CREATE TABLE orders(id INTEGER PRIMARY KEY, item TEXT);")
     shop = admin.within("shop")
@@ -254,6 +254,20 @@ def activity_through_rq_proxy(c):
     b.one(".statistics .error", "Cannot reset the statistics")
 
 
+@guide_form.plain
+def mirrors(c):
+    """A mirror chooses its own name."""
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    for name in (MARKUP, "till 7"):
+        admin.request("POST", "/db/pages?mirror=" + quote(name, safe=""), b"")
+    b = console_of(c, rqproxy.started(c, [admin.node]), login(ADMIN, ADMIN_PASSWORD), "mirrors").browser
+    b.one("main", "2 mirrors: 2 first copy.")
+    c.check(sorted(shown(b, "main td:first-child")) == sorted([MARKUP, "till 7"]), f"the names: {shown(b, 'main td:first-child')}")
+    b.one("main input[type=search]").send_keys("TILL")
+    b.wait("the filter", lambda: shown(b, "main td:first-child") == ["till 7"])
+
+
 def new_owner(c):
     """On the guide's setup, each address of the database leads to its console. Nothing there fails, or names another database."""
     node = c.node("n1")
@@ -264,7 +278,7 @@ def new_owner(c):
         b.open("about:blank")
         b.open(f"http://{login(guide_form.OWNER, guide_form.token(node))}{address}/")
         b.one(".empty button", "New table")
-        c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Load & backup", "Databases"], f"pages at {address}: {shown(b, 'nav a')}")
+        c.check(shown(b, "nav a") == ["Data", "SQL", "Schema", "Mirrors", "Load & backup", "Databases"], f"pages at {address}: {shown(b, 'nav a')}")
         c.check([o.text for o in Select(b.one("select.database")).options] == [named_form.NAME], f"databases at {address}")
         for page in shown(b, "nav a"):
             b.press("nav a", page)

@@ -211,7 +211,7 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/db/foreign-keys", RQ_MAY_QUERY }, { "/db/foreign-keys/check", RQ_MAY_QUERY },
                 { "/db/history", RQ_MAY_ALL }, { "/db/history/forget", RQ_MAY_ALL }, { "/db/concurrent", RQ_MAY_ALL },
                 { "/db/read-only", RQ_MAY_ALL }, { "/db/restore", RQ_MAY_LOAD | RQ_MAY_PAST },
-                { "/usage", RQ_MAY_QUERY | RQ_MAY_STATUS },
+                { "/usage", RQ_MAY_QUERY | RQ_MAY_STATUS }, { "/mirrors", RQ_MAY_QUERY | RQ_MAY_STATUS },
                 { "/db/branches", RQ_MAY_BRANCH }, { "/db/branches/x", RQ_MAY_BRANCH },
                 { "/clock/reset", RQ_MAY_ALL }, { "/clock/confirm", RQ_MAY_ALL },
                 { "/remove", RQ_MAY_REMOVE }, { "/snapshot", RQ_MAY_SNAPSHOT }, { "/reap", RQ_MAY_SNAPSHOT },
