@@ -114,16 +114,15 @@ static rq_err take_request(exchange *ex, mirror_request request) {
         return r < 0 ? r : put_question(&ex->op->more, rq_buf_bytes(&encoded));
 }
 
-/* The store refuses a body that is of neither protocol. */
 static rq_err take_request_0_6(exchange *ex) {
         page_question asked;
+        if (!page_question_decode(rq_buf_bytes(&ex->body), &asked))
+                return RQ_EINVAL;
+        if (asked.follows)
+                http_conn_unwatch(ex->conn);
         ex->op->waits_for_news = ex->params.min_index > 0;
-        if (page_question_decode(rq_buf_bytes(&ex->body), &asked)) {
-                if (asked.follows)
-                        http_conn_unwatch(ex->conn);
-                const mirror_phase copying = asked.sums.size > 0 ? MIRROR_CATCHING_UP : MIRROR_FIRST_COPY;
-                record(ex, asked.follows ? MIRROR_CURRENT : copying, asked.follows ? asked.index : 0);
-        }
+        const mirror_phase copying = asked.sums.size > 0 ? MIRROR_CATCHING_UP : MIRROR_FIRST_COPY;
+        record(ex, asked.follows ? MIRROR_CURRENT : copying, asked.follows ? asked.index : 0);
         return put_question(&ex->op->more, rq_buf_bytes(&ex->body));
 }
 
@@ -138,8 +137,13 @@ static void complete(exchange *ex) {
                                                          "the addresses of several nodes, or add a read replica");
                 return;
         }
-        if ((mirror_request_decode(rq_buf_bytes(&ex->body), &request) ? take_request(ex, request)
-                                                                      : take_request_0_6(ex)) < 0) {
+        const rq_err r = mirror_request_decode(rq_buf_bytes(&ex->body), &request) ? take_request(ex, request)
+                                                                                  : take_request_0_6(ex);
+        if (r == RQ_EINVAL) {
+                api_refuse_invalid(ex, "the body is not a request of rqctl mirror, or is of a newer version");
+                return;
+        }
+        if (r < 0) {
                 api_refuse(ex, 503, ERROR_OVERLOADED, "out of memory");
                 return;
         }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/keyed_hash.h"
 #include "base/utf8.h"
 
@@ -53,8 +54,11 @@ static void remove_entry(mirror_table *t, entry *e) {
         free(e);
 }
 
-static void remove_longest_silent(mirror_table *t, mirrored_database *d) {
-        remove_entry(t, RQ_LIST_ENTRY(d->mirrors.next, entry, in_database));
+static void remove_all(mirror_table *t, mirrored_database *d) {
+        for (rq_list *at = d->mirrors.next, *next; at != &d->mirrors; at = next) {
+                next = at->next;
+                remove_entry(t, RQ_LIST_ENTRY(at, entry, in_database));
+        }
 }
 
 static void make_space(mirror_table *t, mirrored_database *own) {
@@ -66,7 +70,8 @@ static void make_space(mirror_table *t, mirrored_database *own) {
                                 (d = rq_table_next(&t->databases, &cursor, &number)) != NULL;)
                 if (d->count > largest->count)
                         largest = d;
-        remove_longest_silent(t, largest);
+        rq_assert(!rq_list_empty(&largest->mirrors));
+        remove_entry(t, RQ_LIST_ENTRY(largest->mirrors.next, entry, in_database));
         release_if_unused(t, largest);
 }
 
@@ -114,8 +119,7 @@ void mirror_table_drop(mirror_table *t, uint64_t database) {
         mirrored_database *d = rq_table_get(&t->databases, database);
         if (d == NULL)
                 return;
-        while (d->count > 0)
-                remove_longest_silent(t, d);
+        remove_all(t, d);
         release_if_unused(t, d);
 }
 
@@ -128,8 +132,7 @@ void mirror_table_done(mirror_table *t) {
         mirrored_database *d;
         uint64_t number;
         for (size_t cursor = 0; (d = rq_table_next(&t->databases, &cursor, &number)) != NULL; free(d))
-                while (d->count > 0)
-                        remove_longest_silent(t, d);
+                remove_all(t, d);
         rq_table_done(&t->databases);
         rq_table_done(&t->by_key);
 }

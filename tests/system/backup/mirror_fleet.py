@@ -214,6 +214,21 @@ def a_node_without_a_leader_ends_waits(c):
         c.check((response.status, response.getheader("X-Rq-Error")) == (503, "NO_LEADER"), f"without a quorum: {response.status} {response.body}")
 
 
+def the_proxy_moves_a_wait(c):
+    admin = started(c, 3, flags=["-raft-heartbeat-timeout=1s", "-raft-election-timeout=1s"], enable=False)
+    admin.sql("CREATE TABLE t(x)")
+    front = admin.on(rqproxy.started(c, admin.nodes))
+    copy = Copy(front)
+    waiting = copy.wait(front, "moved")
+    first = wait_listed(front, "moved", state="current")["node"]
+    next(node for node in admin.nodes if node.node_id == first).kill_tree()
+    front.sql("INSERT INTO t VALUES(1)")
+    response = waiting.response()
+    if response.status == 503:      # the other nodes had no leader yet, so a mirror asks again
+        response = copy.wait(front, "moved").response()
+    c.check(response.status == 200 and listed(front)["moved"]["node"] != first, f"after the loss of its node: {response.status}")
+
+
 def thousands_leave_others_their_share(c):
     count = c.args.mirrors
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -270,7 +285,7 @@ def slow_mirrors_get_smaller_chunks(c):
 
 
 TESTS = [the_operator_sees_the_fleet, an_owner_sees_only_its_own, lost_access_ends_a_wait, a_node_without_a_leader_ends_waits,
-         thousands_leave_others_their_share, slow_mirrors_get_smaller_chunks]
+         the_proxy_moves_a_wait, thousands_leave_others_their_share, slow_mirrors_get_smaller_chunks]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
