@@ -37,7 +37,7 @@ add_library(rq_config STATIC config/catalog.c config/config.c config/flag_read.c
 target_link_libraries(rq_config PUBLIC rq_base PRIVATE rq_sqlite)
 
 add_library(rq_database STATIC database/function_table.c database/integrity.c database/mirror_protocol.c database/page_hash.c
-            database/page_stream.c database/regexp.c database/uuid_functions.c)
+            database/page_set.c database/page_stream.c database/regexp.c database/uuid_functions.c)
 target_link_libraries(rq_database PUBLIC rq_base rq_sqlite PRIVATE rq_pcre2)
 
 add_library(rq_validity STATIC tls/validity.c)

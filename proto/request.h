@@ -36,4 +36,9 @@ static inline Rq__Export__ContentCase request_export_content(const Rq__Request *
         return r->exported != NULL ? r->exported->content_case : RQ__EXPORT__CONTENT__NOT_SET;
 }
 
+/* Of an export of pages. */
+static inline rq_bytes request_mirror_body(const Rq__Request *r) {
+        return rq_bytes_of(r->exported->pages->sums.data, r->exported->pages->sums.len);
+}
+
 #endif

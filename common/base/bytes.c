@@ -42,6 +42,17 @@ rq_err rq_buf_append(rq_buf *buf, const void *data, size_t size) {
         return RQ_OK;
 }
 
+rq_err rq_buf_extend(rq_buf *buf, size_t size) {
+        if (size <= buf->size)
+                return RQ_OK;
+        const rq_err r = rq_buf_reserve(buf, size - buf->size);
+        if (r < 0)
+                return r;
+        memset(buf->data + buf->size, 0, size - buf->size);
+        buf->size = size;
+        return RQ_OK;
+}
+
 rq_err rq_buf_prepend(rq_buf *buf, rq_bytes bytes) {
         const rq_err r = rq_buf_reserve(buf, bytes.size);
         if (r < 0 || bytes.size == 0)

@@ -46,6 +46,7 @@ rq_err rq_buf_reserve(rq_buf *buf, size_t more);
 
 /* Errors of all appends: RQ_ENOMEM (nothing changed). */
 rq_err rq_buf_append(rq_buf *buf, const void *data, size_t size);
+rq_err rq_buf_extend(rq_buf *buf, size_t size); /* appends zeros until it has at least this size */
 rq_err rq_buf_prepend(rq_buf *buf, rq_bytes bytes);
 static inline rq_err rq_buf_append_bytes(rq_buf *buf, rq_bytes bytes) {
         return rq_buf_append(buf, bytes.data, bytes.size);

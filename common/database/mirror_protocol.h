@@ -84,6 +84,13 @@ void mirror_head_encode(uint8_t out[static MIRROR_HEAD_BYTES], const mirror_head
 /* A range's last group may be smaller than the others. */
 static inline uint32_t page_range_groups(page_range range, uint32_t size) { return (range.count - 1) / size + 1; }
 
+/* Removes the first group from a range, and returns it. */
+static inline page_range page_range_take(page_range *rest, uint32_t size) {
+        const page_range group = { rest->first, rest->count < size ? rest->count : size };
+        *rest = (page_range) { rest->first + group.count, rest->count - group.count };
+        return group;
+}
+
 static inline size_t page_ranges_count(rq_bytes ranges) { return ranges.size / MIRROR_RANGE_BYTES; }
 
 static inline page_range page_ranges_at(rq_bytes ranges, size_t at) {

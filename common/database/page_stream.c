@@ -55,36 +55,3 @@ void page_answer_encode(uint8_t out[static PAGE_ANSWER_BYTES], const page_answer
         memcpy(out + 16, answer->database_id.bytes, RQ_UUID_BYTES);
         memcpy(out + 32, answer->notes.bytes, RQ_UUID_BYTES);
 }
-
-/* 1 stands for 65536. */
-uint32_t page_size_of_header(rq_bytes first_page) {
-        const uint32_t size = first_page.size < PAGE_SIZE_MIN
-                                      ? 0
-                                      : (uint32_t) first_page.data[16] << 8 | first_page.data[17];
-        return size == 1 ? PAGE_SIZE_MAX : page_size_is_valid(size) ? size : 0;
-}
-
-uint32_t page_count_of_header(rq_bytes first_page) {
-        const uint8_t *count = first_page.data + 28;
-        return (uint32_t) count[0] << 24 | (uint32_t) count[1] << 16 | (uint32_t) count[2] << 8 | count[3];
-}
-
-/* Kind of journal, change counter, schema cookie, and the counter and version of the last writer. */
-static void blank_own(uint8_t *header) {
-        memset(header + PAGE_VERSIONS_AT, 0, 2);
-        memset(header + 24, 0, 4);
-        memset(header + PAGE_COOKIE_AT, 0, 4);
-        memset(header + 92, 0, 8);
-}
-
-uint64_t page_sum(const rq_hash_key *key, uint32_t number, uint8_t *page, uint32_t page_size) {
-        uint8_t header[100];
-        if (number == 1) {
-                memcpy(header, page, sizeof header);
-                blank_own(page);
-        }
-        const uint64_t sum = rq_keyed_hash(key, rq_bytes_of(page, page_size)).low;
-        if (number == 1)
-                memcpy(page, header, sizeof header);
-        return sum;
-}

@@ -1,8 +1,8 @@
-/* What POST /db/pages takes and answers: the pages of the database that a copy lacks, or has otherwise. A copy that is
- * brought up to date by them has the same pages as the database (services/rqctl/mirror/mirror.c).
+/* What mirrors and nodes exchange through POST /db/pages if either is older than version 0.7. Later ones use
+ * mirror_protocol.h.
  *
  * The body of a copy that compares all its pages; without a body all pages come:
- *   0 "rqPQ"   4 u32 page size   8 16 bytes: a random key   24 u64 for each page from 1 on: its sum (page_sum())
+ *   0 "rqPQ"   4 u32 page size   8 16 bytes: a random key   24 u64 for each page from 1 on: its page_keyed_hash()
  * The body of one that follows the node whose last answer it has taken:
  *   0 "rqPF"   4 u32 page size   8 u64 index and   16 16 bytes: notes, both of that answer
  * The answer:
@@ -28,10 +28,6 @@ enum {
         PAGE_HEAD_BYTES      = 8,
         PAGE_SUM_BYTES       = 8,
         PAGE_SUMS_MAX        = 8 * 1000 * 1000, /* pages behind them always come; 32 GB of usual pages */
-        /* Where a SQLite file says what kind of journal it has, when it was written, and which schema it has. They are
-         * each copy's own. */
-        PAGE_VERSIONS_AT     = 18,
-        PAGE_COOKIE_AT       = 40,
 };
 
 typedef struct page_question {
@@ -55,12 +51,5 @@ bool page_question_decode(rq_bytes from, page_question *ret_question);
 size_t page_question_encode(uint8_t out[static PAGE_FOLLOW_BYTES], const page_question *question);
 bool page_answer_decode(const uint8_t in[static PAGE_ANSWER_BYTES], page_answer *ret_answer);
 void page_answer_encode(uint8_t out[static PAGE_ANSWER_BYTES], const page_answer *answer);
-
-/* By the header of the database file; 0: it is none. */
-uint32_t page_size_of_header(rq_bytes first_page);
-uint32_t page_count_of_header(rq_bytes first_page); /* of one that has a size */
-
-/* number: from 1. Of the first page, what is each copy's own counts as 0; it is as it was when the function returns. */
-uint64_t page_sum(const rq_hash_key *key, uint32_t number, uint8_t *page, uint32_t page_size);
 
 #endif

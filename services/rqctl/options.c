@@ -14,7 +14,9 @@ enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS
        FIRST_CHECKED, STRICT = FIRST_CHECKED, ALL, LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT,
        FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
        OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW, REPLICA,
-       SETTING /* plus a setting_id */ };
+       INTERVAL, HEARTBEAT, NAME, SETTING /* plus a setting_id */ };
+
+#define SECOND_US UINT64_C(1000000)
 
 const task_option option_table[] = {
         { { "status" }, "--watch", "refresh every two seconds" },
@@ -73,6 +75,9 @@ const task_option option_table[] = {
         { { "undo" }, "--strict", "revert everything or nothing" },
         { { "mirror" }, "--once", "exit when the file is up to date" },
         { { "mirror" }, "--replace", "overwrite a file that is not a mirror of this cluster" },
+        { { "mirror" }, "--interval TIME", "least time between updates; more saves traffic (default: 10ms)" },
+        { { "mirror" }, "--heartbeat TIME", "time between requests while nothing changes (default: 55s)" },
+        { { "mirror" }, "--name NAME", "how the nodes list this mirror (default: host and file)" },
         { { "bench" }, "--connections N", "concurrent requests (default: 16)" },
         { { "bench" }, "--seconds N", "duration of each workload (default: 10)" },
         { { "bench" }, "--rate N", "requests per second (default: unlimited)" },
@@ -112,6 +117,8 @@ static const struct option flags[] = {
         { "to", required_argument, NULL, TO },   { "strict", no_argument, NULL, STRICT },
         { "table", required_argument, NULL, TABLE }, { "as-of", required_argument, NULL, AS_OF },
         { "once", no_argument, NULL, ONCE },     { "replace", no_argument, NULL, REPLACE },
+        { "interval", required_argument, NULL, INTERVAL }, { "heartbeat", required_argument, NULL, HEARTBEAT },
+        { "name", required_argument, NULL, NAME },
         { "to-time", required_argument, NULL, TO_TIME },
         { "to-index", required_argument, NULL, TO_INDEX },
         { "object", required_argument, NULL, OBJECT },
@@ -205,14 +212,24 @@ static rq_err take_id(const session *s, database_options *d) {
         return RQ_EINVAL;
 }
 
-static rq_err take_wait(control *c) {
+/* expected: the message for any other value. */
+static rq_err take_duration(control *c, const char *expected, uint64_t least_us, uint64_t most_us, uint64_t *ret_us) {
         int64_t ns = 0;
-        if (rq_duration_parse(rq_bytes_text(optarg), &ns) < 0 || ns < 1000) {
-                session_usage_error(&c->s, "--wait takes a duration such as 30s or 5m, not %s", optarg);
+        if (rq_duration_parse(rq_bytes_text(optarg), &ns) < 0 || ns < 0 || (uint64_t) ns / 1000 < least_us ||
+            (uint64_t) ns / 1000 > most_us) {
+                session_usage_error(&c->s, "%s, not %s", expected, optarg);
                 return RQ_EINVAL;
         }
-        c->wait_us = (uint64_t) ns / 1000;
+        *ret_us = (uint64_t) ns / 1000;
         return RQ_OK;
+}
+
+static rq_err take_mirror_name(control *c) {
+        c->mirror.name = optarg;
+        if (optarg[0] != '\0' && strlen(optarg) <= MIRROR_NAME_BYTES_MAX)
+                return RQ_OK;
+        session_usage_error(&c->s, "--name takes from 1 to %d bytes", MIRROR_NAME_BYTES_MAX);
+        return RQ_EINVAL;
 }
 
 static rq_err take_list(control *c, const char **list) {
@@ -295,7 +312,14 @@ static rq_err take(void *arg, int flag) {
         case SECURE: c->secure = true; return RQ_OK;
         case REPLICA: c->replica = true; return RQ_OK;
         case SSH: c->ssh = optarg; return RQ_OK;
-        case WAIT: return take_wait(c);
+        case WAIT: return take_duration(c, "--wait takes a duration such as 30s or 5m", 1, UINT64_MAX, &c->wait_us);
+        case INTERVAL:
+                return take_duration(c, "--interval takes a duration such as 30s or 1h", 0, UINT64_MAX,
+                                     &c->mirror.interval_us);
+        case HEARTBEAT:
+                return take_duration(c, "--heartbeat takes a duration from 1s to 1h", SECOND_US, 3600 * SECOND_US,
+                                     &c->mirror.heartbeat_us);
+        case NAME: return take_mirror_name(c);
         case DATABASES: return fleet_take_patterns(&c->s, optarg, &c->fleet);
         case JOBS: return fleet_take_jobs(&c->s, optarg, &c->fleet);
         case STATUS: return take_migrate_mode(c, MIGRATE_STATUS);
@@ -324,6 +348,7 @@ rq_err options_parse(control *c, int argc, char **argv) {
         static const char letters[] = "jvh";
         c->folder = PROFILE_DEFAULT_DIR;
         c->bench = (bench_options) { .connections = 16, .seconds = 10, .batch = 1, .reads = 90, .level = "weak" };
+        c->mirror = (mirror_options) { .interval_us = SECOND_US / 100, .heartbeat_us = 55 * SECOND_US };
         const char *first = connection_first_word(argc, argv, letters, flags) ?: "";
         if (strcmp(first, "install") == 0 || strcmp(first, "certificates") == 0)
                 c->s.cluster_dir = c->folder; /* no other cluster's profile applies */

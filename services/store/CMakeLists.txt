@@ -1,7 +1,7 @@
 # The parts are a library so that unit tests can link them.
 file(GLOB rooms CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
      status/*.c snapshots/*.c change_readers/*.c replication/*.c state/*.c repair/*.c retention/*.c scrub/*.c requests/*.c
-     registry/*.c read/*.c database/*.c branches/*.c transactions/*.c apply/*.c load/*.c execute/*.c undo/*.c undo_released/*.c
+     registry/*.c read/*.c mirrors/*.c database/*.c branches/*.c transactions/*.c apply/*.c load/*.c execute/*.c undo/*.c undo_released/*.c
      commands/*.c changes/*.c transfer/*.c compare/*.c storage/*.c history/*.c disk/*.c sqlite/*.c core/*.c)
 add_library(rq_store_parts STATIC ${rooms} databases.c dispatch.c service.c watchdog.c)
 target_include_directories(rq_store_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

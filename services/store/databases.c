@@ -20,6 +20,7 @@ static void on_output(void *arg, database *d, apply_output *out) {
         if (d != NULL) {
                 store_note_size(s, d);
                 outcomes_note(s, d, out);
+                reads_applied(s->reads, d->options.number);
                 change_links_applied(s->change_links, d->options.number);
         } else if (router_catalog(s->router)->switches_hash != s->told_catalog.switches_hash) {
                 store_tell_access(s, NULL); /* a switch applies at the gateway before its client gets the result */

@@ -7,7 +7,6 @@ import http.server
 import json
 import os
 import pathlib
-import signal
 import sqlite3
 import subprocess
 import threading
@@ -243,29 +242,6 @@ def mirror_wal(c):
     c.equal("the mirror's rows", file_row(mirror, "SELECT count(*), sum(length(v)) FROM t"), (1042, 1041 * MIB + 1))
 
 
-def mirror_lag(c):
-    """Rewrites the same 25,600 pages until the node no longer knows what a stopped mirror lacks. See common/database/page_stream.h."""
-    def is_known():
-        question = b"rqPF" + start[4:16] + start[32:48]
-        return post(node, "/db/pages", question).body[8:16] != bytes(8)
-
-    node = c.single()
-    c.need(finish(c.begin(node, "DELETE", "/db/history")).status == 200, "the history can't be disabled")
-    mirror = os.path.join(c.directory, "mirror")
-    process = follow(c, node, mirror)
-    wait_for_mirror(c, node, mirror, write(node, "INSERT INTO t(v) VALUES(0)"))
-    start = post(node, "/db/pages").body[:48]
-    process.send_signal(signal.SIGSTOP)
-    for i in range(1, 169):
-        index = write(node, "DELETE FROM t", fill(100, "%d || zeroblob(%d)" % (i, MIB)), params="&transaction")
-        if i % 26 == 0:    # up to 4.0 million pages. The node forgets them if nobody asks for 10 minutes
-            c.need(is_known(), "the node forgot the changes after %d pages" % (25600 * i))
-    c.check(not is_known(), "the node still tracks 4.3 million pages")
-    process.send_signal(signal.SIGCONT)
-    wait_for_mirror(c, node, mirror, index)
-    c.equal("the mirror's rows", file_row(mirror, "SELECT count(*), sum(v = 168 || zeroblob(%d)) FROM t" % MIB), (100, 100))
-
-
 def checksums_of_a_mirror(c):
     """The request that a mirror of 32 GB sends, against a small database."""
     node = c.single()
@@ -276,4 +252,4 @@ def checksums_of_a_mirror(c):
 
 
 TESTS = [concurrent_loads, loaded_statements_and_rows, widest_table, tables_of_a_backup, retained_changes, readers_of_changes,
-         change_larger_than_a_link, webhook_parts, concurrent_past_reads, largest_value_of_a_request, largest_value_of_sqlite, mirror_wal, mirror_lag, checksums_of_a_mirror]
+         change_larger_than_a_link, webhook_parts, concurrent_past_reads, largest_value_of_a_request, largest_value_of_sqlite, mirror_wal, checksums_of_a_mirror]

@@ -148,7 +148,7 @@ ROOMS = {
     "consensus": ["commands", "node", "status", "leadership", "startup", "requests", "replication", "admission", "storage", "membership",
                   "compare", "snapshot", "witness", "cluster", "context", "peer", "io", "core", "raft"],
     "store": ["commands", "status", "snapshots", "change_readers", "replication", "state", "repair", "retention", "scrub", "requests",
-              "registry", "read", "database", "branches", "transactions", "apply", "load", "undo_released", "undo", "execute", "changes", "transfer",
+              "registry", "read", "mirrors", "database", "branches", "transactions", "apply", "load", "undo_released", "undo", "execute", "changes", "transfer",
               "compare", "storage", "history", "disk", "sqlite", "core"],
     "backup": ["push", "continuous", "upload", "restore", "location", "point_in_time", "chain", "full", "node", "time", "config", "objects"],
     "client": ["commands", "fleet", "options", "sql", "session", "io", "show", "core"],

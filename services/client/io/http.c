@@ -88,6 +88,8 @@ static bool on_progress(void *arg, const rq_http_progress *progress) {
                 show_progress(t, progress->sent, progress->send_total);
         else
                 show_progress(t, progress->received, progress->receive_total);
+        if (t->request->continues != NULL && !t->request->continues(t->request->take_arg, progress))
+                return false;
         if (!http_cancelled || !t->client->ignores_cancel)
                 return !http_cancelled;
         t->cancelled_us = t->cancelled_us ?: rq_clock_mono_us();

@@ -49,7 +49,9 @@ typedef struct http_request {
         FILE *download;         /* where the answer goes if its status is 200; else into http_answer */
         /* Takes the answer piece by piece if its status is 200. An error ends the request. */
         rq_err (*take)(void *arg, rq_bytes piece);
-        void *take_arg;
+        /* Is called about each second, and when bytes move. False ends the request. May be NULL. */
+        bool (*continues)(void *arg, const rq_http_progress *progress);
+        void *take_arg;         /* of both */
         bool progress;          /* shown on the terminal */
         bool is_quiet;          /* hosts that are skipped are not named on stderr */
         const char *activity;   /* shown on a terminal with the elapsed time, while the node works; or NULL */

@@ -70,14 +70,15 @@ bool mirror_state_open(mirror_state *s, const char *file) {
 }
 
 /* One call writes both numbers, and a reader that comes between sees that they differ. */
-bool mirror_state_write(mirror_state *s, const rq_uuid *database, uint64_t index) {
+bool mirror_state_write(mirror_state *s, const rq_uuid *database, uint64_t index, bool syncs) {
         char text[STATE_BYTES];
         (void) rq_uuid_text(database, s->database);
         s->index = index;
         const int size = snprintf(text, sizeof text,
                                   "%sdatabase %s\nboot %s\nindex %020" PRIu64 "\nagain %020" PRIu64 "\n", mark,
                                   s->database, s->boot, index, index);
-        return rq_write_whole_at(s->fd, rq_bytes_of(text, (size_t) size), 0) == RQ_OK;
+        return rq_write_whole_at(s->fd, rq_bytes_of(text, (size_t) size), 0) == RQ_OK &&
+               (!syncs || fdatasync(s->fd) == 0);
 }
 
 void mirror_state_done(mirror_state *s) {

@@ -25,7 +25,7 @@ typedef struct mirror_state {
 
 /* Opens it to write, for one process at a time. False: errno says why; EAGAIN: another process has it. */
 bool mirror_state_open(mirror_state *s, const char *file);
-bool mirror_state_write(mirror_state *s, const rq_uuid *database, uint64_t index);
+bool mirror_state_write(mirror_state *s, const rq_uuid *database, uint64_t index, bool syncs);
 void mirror_state_done(mirror_state *s); /* deletes it if nothing was ever written to it */
 
 /* Reads it as programs do. False: there is none. *ret_current: the index counts. */

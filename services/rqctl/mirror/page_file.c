@@ -1,36 +1,28 @@
 #include "mirror/page_file.h"
 
-#include <errno.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
-#include "base/whole_io.h"
-#include "client/io/new_file.h"
+#include "database/page_hash.h"
 
-enum { PATIENCE_MS = 10000, PROBLEM_BYTES = 512, WAL_MODE = 2 };
+enum { PATIENCE_MS = 10000, PROBLEM_BYTES = 512 };
+
+#define PUT_SQL "INSERT INTO sqlite_dbpage(pgno, data, schema) VALUES (?1, ?2, 'm')"
 
 struct page_file {
         char *path;
         char problem[PROBLEM_BYTES];
-        uint32_t page_size, pages;      /* pages: that the file has now */
-        uint32_t written;
-        new_file made;                  /* of a new one */
-        bool is_new;
-        sqlite3 *db;                    /* of one that is there */
-        sqlite3_stmt *get, *put, *version;
-        int64_t seen_version;           /* PRAGMA data_version, which others' writes change */
-        uint8_t *first;                 /* page 1, which is written last */
-        bool has_first;
-        bool compares;                  /* page_file_sums() has read it: */
-        uint64_t first_sum;             /* of the old page 1 */
-        rq_hash_key key;
-        uint32_t cookie;                /* of the file's schema */
-        uint32_t others_cookie;         /* of the schema that it was made from */
+        uint32_t page_size, pages;
+        uint32_t cookie;      /* of the file's schema */
+        sqlite3 *db;
+        sqlite3_stmt *get, *put, *put_and_cut, *version;
+        int64_t seen_version; /* PRAGMA data_version, which others' writes change */
+        bool is_durable;      /* commits are synced */
 };
 
 static bool fail(page_file *f, const char *why) {
@@ -110,173 +102,84 @@ static unsigned vacuum_nothing(void *arg, const char *schema, unsigned pages, un
         return 0;
 }
 
-static bool open_old(page_file *f) {
-        return attach(f) &&
-               (sqlite3_autovacuum_pages(f->db, vacuum_nothing, NULL, NULL) == SQLITE_OK || fail_by_sqlite(f)) &&
-               get_number(f, "PRAGMA m.page_size", &f->page_size) &&
-               prepare(f, "SELECT pgno, data FROM sqlite_dbpage('m')", &f->get) &&
-               prepare(f, "INSERT INTO sqlite_dbpage(pgno, data, schema) VALUES (?1, ?2, 'm')", &f->put) &&
-               prepare(f, "PRAGMA m.data_version", &f->version) && run(f, "BEGIN IMMEDIATE") &&
-               get_version(f, &f->seen_version);
-}
-
-static bool open_new(page_file *f) {
-        f->is_new = true;
-        return new_file_open(&f->made, f->path) || fail(f, strerror(errno));
-}
-
 page_file *page_file_open(const char *path) {
-        struct stat st;
         page_file *f = calloc(1, sizeof *f);
         if (f == NULL || (f->path = strdup(path)) == NULL) {
                 free(f);
                 return NULL;
         }
-        const bool is_there = stat(path, &st) == 0;
-        if (is_there && !S_ISREG(st.st_mode))
-                (void) fail(f, "it is no file");
-        else
-                (void) (is_there && st.st_size > 0 ? open_old(f) : open_new(f));
+        (void) (attach(f) &&
+                (sqlite3_autovacuum_pages(f->db, vacuum_nothing, NULL, NULL) == SQLITE_OK || fail_by_sqlite(f)) &&
+                prepare(f, "SELECT data FROM sqlite_dbpage('m') WHERE pgno = ?1", &f->get) &&
+                prepare(f, PUT_SQL, &f->put) && prepare(f, PUT_SQL ", (?3, NULL, 'm')", &f->put_and_cut) &&
+                prepare(f, "PRAGMA m.data_version", &f->version) && run(f, "BEGIN") &&
+                get_number(f, "PRAGMA m.page_count", &f->pages) && get_number(f, "PRAGMA m.page_size", &f->page_size) &&
+                get_number(f, "PRAGMA m.schema_version", &f->cookie) && get_version(f, &f->seen_version));
         return f;
 }
 
 const char *page_file_problem(const page_file *f) { return f->problem; }
 uint32_t page_file_page_size(const page_file *f) { return f->page_size; }
+uint32_t page_file_pages(const page_file *f) { return f->pages; }
 
-static uint32_t cookie_of(const uint8_t *page) {
-        uint32_t cookie = 0;
-        for (size_t i = 0; i < 4; i++)
-                cookie = cookie << 8 | page[PAGE_COOKIE_AT + i];
-        return cookie;
-}
-
-bool page_file_sums(page_file *f, const rq_hash_key *key, rq_buf *sums) {
-        uint8_t page[PAGE_SIZE_MAX], sum[PAGE_SUM_BYTES];
+/* A page is missing only after another program has cut the file. */
+bool page_file_read(page_file *f, uint32_t number, uint8_t *ret_page) {
         int code = SQLITE_DONE;
-        while (f->get != NULL && (code = sqlite3_step(f->get)) == SQLITE_ROW) {
-                const uint32_t number = (uint32_t) sqlite3_column_int64(f->get, 0);
-                const void *data = sqlite3_column_blob(f->get, 1);
-                if (data == NULL || (uint32_t) sqlite3_column_bytes(f->get, 1) != f->page_size ||
-                    number != f->pages + 1)
-                        return fail(f, "its pages can't be read");
-                f->pages = number;
-                memcpy(page, data, f->page_size);
-                const uint64_t value = page_sum(key, number, page, f->page_size);
-                if (number == 1) {
-                        f->compares = true;
-                        f->key = *key;
-                        f->first_sum = value;
-                        f->cookie = cookie_of(page);
-                }
-                rq_put_u64(sum, value);
-                if (number <= PAGE_SUMS_MAX && rq_buf_append(sums, sum, sizeof sum) < 0)
-                        return fail(f, "out of memory");
-        }
-        if (f->get != NULL)
-                (void) sqlite3_reset(f->get);
-        return code == SQLITE_DONE || fail_by_sqlite(f);
-}
-
-static bool write_page(page_file *f, uint32_t number, const uint8_t *page) {
-        const int bound = page != NULL ? sqlite3_bind_blob(f->put, 2, page, (int) f->page_size, SQLITE_STATIC)
-                                       : sqlite3_bind_null(f->put, 2);
-        const bool done = sqlite3_bind_int64(f->put, 1, number) == SQLITE_OK && bound == SQLITE_OK &&
-                          sqlite3_step(f->put) == SQLITE_DONE;
-        if (!done)
-                (void) fail_by_sqlite(f);
-        (void) sqlite3_reset(f->put);
+        if (number <= f->pages && (code = sqlite3_bind_int64(f->get, 1, number)) == SQLITE_OK)
+                code = sqlite3_step(f->get);
+        const void *data = code == SQLITE_ROW ? sqlite3_column_blob(f->get, 0) : NULL;
+        if (data != NULL && (uint32_t) sqlite3_column_bytes(f->get, 0) == f->page_size)
+                memcpy(ret_page, data, f->page_size);
+        else
+                memset(ret_page, 0, f->page_size);
+        if (number == 1)
+                page_blank_header(ret_page);
+        const bool done = data != NULL || code == SQLITE_DONE || fail_by_sqlite(f);
+        (void) sqlite3_reset(f->get);
         return done;
 }
 
-bool page_file_put(page_file *f, uint32_t number, const uint8_t *page, uint32_t page_size) {
-        f->page_size = page_size;
-        if (f->is_new) {
-                f->written++;
-                return rq_write_whole_at(fileno(f->made.file), rq_bytes_of(page, page_size),
-                                         (uint64_t) (number - 1) * page_size) == RQ_OK ||
-                       fail(f, strerror(errno));
-        }
-        if (number > 1) {
-                f->written++;
-                return write_page(f, number, page);
-        }
-        if (f->first == NULL && (f->first = malloc(page_size)) == NULL)
-                return fail(f, "out of memory");
-        memcpy(f->first, page, page_size);
-        f->has_first = true;
-        return true;
+bool page_file_is_foreign(page_file *f) {
+        int64_t version = f->seen_version;
+        int has_moved = 0;
+        (void) sqlite3_file_control(f->db, "m", SQLITE_FCNTL_HAS_MOVED, &has_moved);
+        return has_moved != 0 || (get_version(f, &version) && version != f->seen_version);
 }
 
-/* So that the files beside it are there. */
-static bool open_once(page_file *f) {
-        uint32_t tables;
-        return attach(f) && get_number(f, "SELECT count(*) FROM m.sqlite_schema", &tables);
-}
-
-/* Deletes the files that a deleted database has left beside its place. SQLite would take them for this one's. */
-static void delete_beside(const page_file *f) {
-        static const char *const ends[] = { "-wal", "-shm", "-journal" };
-        for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
-                RQ_CLEANUP(rq_freep) char *path = NULL;
-                if (asprintf(&path, "%s%s", f->path, ends[i]) >= 0)
-                        (void) unlink(path);
-        }
-}
-
-static bool complete_new(page_file *f, uint32_t pages) {
-        static const uint8_t marks[] = { WAL_MODE, WAL_MODE };
-        const int fd = fileno(f->made.file);
-        if (rq_write_whole_at(fd, rq_bytes_of(marks, sizeof marks), PAGE_VERSIONS_AT) < 0 ||
-            ftruncate(fd, (off_t) pages * f->page_size) < 0)
-                return fail(f, strerror(errno));
-        delete_beside(f);
-        f->is_new = false;
-        return (new_file_close(&f->made, true) || fail(f, strerror(errno))) && open_once(f);
-}
-
-/* A comparison may have found another database, whose schema has the same cookie. */
-static bool write_first(page_file *f) {
-        const uint32_t others = cookie_of(f->first);
-        if (f->compares || others != f->others_cookie)
-                f->cookie++;
-        f->others_cookie = others;
-        for (size_t i = 0; i < 4; i++)
-                f->first[PAGE_COOKIE_AT + i] = (uint8_t) (f->cookie >> (24 - 8 * i));
-        f->first[PAGE_VERSIONS_AT] = f->first[PAGE_VERSIONS_AT + 1] = WAL_MODE;
-        return write_page(f, 1, f->first);
-}
-
-static bool complete_old(page_file *f, uint32_t pages) {
-        if (f->compares && !f->has_first)
-                return fail(f, "the node has sent no first page");
-        if (f->compares && page_sum(&f->key, 1, f->first, f->page_size) == f->first_sum && f->written == 0 &&
-            pages == f->pages) {
-                f->others_cookie = cookie_of(f->first);
-                f->has_first = false;
-        }
-        f->written += f->has_first;
-        return (!f->has_first || write_first(f)) && (pages >= f->pages || write_page(f, pages + 1, NULL)) &&
-               run(f, f->written > 0 ? "COMMIT" : "ROLLBACK");
-}
-
-bool page_file_complete(page_file *f, uint32_t pages, uint32_t *ret_changed) {
-        const bool done = f->is_new ? complete_new(f, pages) : complete_old(f, pages);
-        f->pages = pages;
-        f->compares = f->has_first = false;
-        *ret_changed = f->written;
-        return done;
-}
-
-bool page_file_go_on(page_file *f, bool *ret_foreign) {
-        int64_t version = 0;
-        f->written = 0;
-        if (!run(f, "BEGIN IMMEDIATE") || !get_version(f, &version))
+bool page_file_begin(page_file *f, bool is_durable) {
+        if (is_durable != f->is_durable &&
+            !run(f, is_durable ? "PRAGMA m.synchronous=FULL" : "PRAGMA m.synchronous=NORMAL"))
                 return false;
-        *ret_foreign = version != f->seen_version;
+        f->is_durable = is_durable;
+        return run(f, "BEGIN IMMEDIATE");
+}
+
+static bool put(page_file *f, sqlite3_stmt *stmt, uint32_t number, const uint8_t *page) {
+        const bool done = (sqlite3_bind_int64(stmt, 1, number) == SQLITE_OK &&
+                           sqlite3_bind_blob(stmt, 2, page, (int) f->page_size, SQLITE_STATIC) == SQLITE_OK &&
+                           sqlite3_step(stmt) == SQLITE_DONE) || fail_by_sqlite(f);
+        (void) sqlite3_reset(stmt);
+        return done;
+}
+
+bool page_file_write(page_file *f, uint32_t number, const uint8_t *page) { return put(f, f->put, number, page); }
+
+bool page_file_commit(page_file *f, uint8_t *first_page, bool has_new_schema, uint32_t pages) {
+        rq_assert(first_page != NULL || (!has_new_schema && pages == f->pages));
+        f->cookie += has_new_schema;
+        if (first_page != NULL)
+                page_fill_header(first_page, f->cookie);
+        (void) sqlite3_bind_int64(f->put_and_cut, 3, (int64_t) pages + 1);
+        if ((first_page != NULL && !put(f, pages < f->pages ? f->put_and_cut : f->put, 1, first_page)) ||
+            !run(f, "COMMIT"))
+                return false;
+        if (has_new_schema)
+                (void) sqlite3_db_release_memory(f->db);
+        f->pages = pages;
         return true;
 }
 
-void page_file_undo(page_file *f) {
+void page_file_rollback(page_file *f) {
         if (f->db != NULL && !sqlite3_get_autocommit(f->db))
                 (void) sqlite3_exec(f->db, "ROLLBACK", NULL, NULL, NULL);
 }
@@ -288,7 +191,7 @@ uint64_t page_file_wal_bytes(page_file *f, uint64_t large) {
                 path = NULL;
                 return 0;
         }
-        if (stat(path, &st) < 0 || (uint64_t) st.st_size < large || f->db == NULL)
+        if (stat(path, &st) < 0 || (uint64_t) st.st_size < large)
                 return (uint64_t) st.st_size;
         /* Programs that read hold it up, and aren't waited for. */
         (void) sqlite3_busy_timeout(f->db, 0);
@@ -315,13 +218,11 @@ void page_file_freep(page_file **f) {
         page_file *old = RQ_TAKE(*f, NULL);
         if (old == NULL)
                 return;
-        if (old->is_new && old->made.file != NULL)
-                (void) new_file_close(&old->made, false);
         (void) sqlite3_finalize(old->get);
         (void) sqlite3_finalize(old->put);
+        (void) sqlite3_finalize(old->put_and_cut);
         (void) sqlite3_finalize(old->version);
-        (void) sqlite3_close(old->db); /* an open transaction is undone */
-        free(old->first);
+        (void) sqlite3_close(old->db);
         free(old->path);
         free(old);
 }

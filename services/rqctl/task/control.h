@@ -57,6 +57,13 @@ typedef struct migrate_options {
         option_words skipped, allowed, placeholders;
 } migrate_options;
 
+enum { MIRROR_NAME_BYTES_MAX = 100 };
+
+typedef struct mirror_options {
+        uint64_t interval_us, heartbeat_us;
+        const char *name; /* NULL: it is derived from the host and the file */
+} mirror_options;
+
 typedef struct control {
         session s;              /* the node that is asked, and how results look */
         target_database target; /* empty unless the task's row has changes_database */
@@ -75,6 +82,7 @@ typedef struct control {
         bool strict;            /* of undo */
         const char *as_of;      /* --as-of, or NULL */
         bool once, replace;     /* of mirror; replace also of restore and install */
+        mirror_options mirror;
         restore_choice restore;
         database_options databases;
         access_options access;

@@ -111,18 +111,20 @@ rq_err intent_pages_check(const files_io *io, int intent_fd, const intent *in, u
         return r;
 }
 
+typedef struct destination { const live_files *files; uint64_t index; } destination;
+
 static rq_err put_into_database(void *arg, uint32_t number, uint8_t *page) {
-        const live_files *files = arg;
-        return live_files_write(files, number, page, page_crc_of(number, page, files->page_size));
+        const destination *to = arg;
+        return live_files_write(to->files, number, page, page_mark_of(number, page, to->files->page_size, to->index));
 }
 
 rq_err intent_pages_copy(const live_files *files, int intent_fd, const intent *in) {
-        live_files to = *files;
+        destination to = { files, in->position.index };
         uint32_t crc;
         rq_err r = each_page(files->io, intent_fd, in, put_into_database, &to, &crc);
         if (r >= 0 && crc != in->pages.crc) /* the disk has returned other bytes than to intent_pages_check() */
                 r = RQ_EIO;
-        return r < 0 ? r : live_files_resize(files, in->pages.database_pages);
+        return r < 0 ? r : live_files_resize(files, in->pages.database_pages, to.index);
 }
 
 /* A WAL (https://sqlite.org/walformat.html), whose last frame is a commit. */

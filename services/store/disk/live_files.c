@@ -101,25 +101,25 @@ rq_err live_files_read_to_keep(const live_files *l, const page_place *at, uint8_
 
 /* --- writing ----------------------------------------------------------------------------------- */
 
-rq_err live_files_write(const live_files *l, uint32_t page, const uint8_t *data, page_crc sum) {
+rq_err live_files_write(const live_files *l, uint32_t page, const uint8_t *data, page_mark mark) {
         page_sums_lock(l->sums);
-        rq_err r = page_sums_set(l->sums, page, sum);
+        rq_err r = page_sums_set(l->sums, page, mark);
         if (r >= 0) {
                 r = files_io_write_at(l->io, l->database_fd, data, l->page_size, (uint64_t) (page - 1) * l->page_size);
                 if (r < 0) /* a part may be written. Readers use the WAL until the checkpoint is repeated */
-                        (void) page_sums_set(l->sums, page, PAGE_CRC_UNKNOWN);
+                        (void) page_sums_set(l->sums, page, (page_mark) { PAGE_CRC_UNKNOWN, mark.index, 0 });
         }
         page_sums_unlock(l->sums);
         return r;
 }
 
-rq_err live_files_resize(const live_files *l, uint32_t pages) {
+rq_err live_files_resize(const live_files *l, uint32_t pages, uint64_t index) {
         const off_t bytes = (off_t) pages * l->page_size;
         struct stat st;
         page_sums_lock(l->sums);
         const bool fits = fstat(l->database_fd, &st) == 0 &&
                           (st.st_size == bytes || l->io->truncate(l->io->context, l->database_fd, bytes) == 0);
-        const rq_err r = fits ? page_sums_resize(l->sums, pages) : files_io_error(errno);
+        const rq_err r = fits ? page_sums_resize(l->sums, pages, index) : files_io_error(errno);
         page_sums_unlock(l->sums);
         return r;
 }

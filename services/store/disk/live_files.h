@@ -63,9 +63,9 @@ rq_err live_files_verify_frame(const live_files *l, uint32_t frame, uint8_t *byt
  * match, so that only a read of the copy fails. */
 rq_err live_files_read_to_keep(const live_files *l, const page_place *at, uint8_t *ret_page, page_crc *ret_sum);
 
-/* Write a page with this sum to the database file, and set that file's size. They sync nothing.
+/* Write a page with this mark to the database file, and set that file's size. They sync nothing.
  * Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM. */
-rq_err live_files_write(const live_files *l, uint32_t page, const uint8_t *data, page_crc sum);
-rq_err live_files_resize(const live_files *l, uint32_t pages);
+rq_err live_files_write(const live_files *l, uint32_t page, const uint8_t *data, page_mark mark);
+rq_err live_files_resize(const live_files *l, uint32_t pages, uint64_t index);
 
 #endif

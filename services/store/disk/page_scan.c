@@ -57,7 +57,7 @@ static rq_err scan_batch(scanner *s, uint32_t last, bool is_locked) {
                 if (sum == PAGE_CRC_UNKNOWN ? !is_locked : !page_crc_matches(sum, scan->next, data, l->page_size))
                         return RQ_ECORRUPT;
                 if (sum == PAGE_CRC_UNKNOWN && scan->adds_sums)
-                        r = page_sums_set(l->sums, scan->next, page_crc_of(scan->next, data, l->page_size));
+                        r = page_sums_set(l->sums, scan->next, page_mark_of(scan->next, data, l->page_size, 0));
                 if (r < 0)
                         return r;
                 scan->missing_count += sum == PAGE_CRC_UNKNOWN;

@@ -10,17 +10,17 @@
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/rng.h"
+#include "database/page_hash.h"
 
 /* Header: 0 magic, 8 version, 12 CRC-32C of bytes 16 to 31, 16 id, 24 first page without a sum, 28 zero.
- * Block: 0 CRC-32C of the id, the block's number and the rest, 4 flags, 8 zero, 12 entries.
- * Entry: 0 sum, 4 and 12 reserved for the index of the page's last change and its hash. */
+ * Block: 0 CRC-32C of the id, the block's number and the rest, 4 zeros, 12 marks.
+ * Mark: 0 sum, 4 index, 12 hash. */
 enum {
         VERSION       = 1,
         HEADER_BYTES  = 32,
         BLOCK_BYTES   = 512, /* a sector, so that a power cut rarely tears one. The header takes the first */
         ENTRIES_AT    = 12,
-        ENTRY_BYTES   = 20,
-        BLOCK_PAGES   = (BLOCK_BYTES - ENTRIES_AT) / ENTRY_BYTES,
+        BLOCK_PAGES   = (BLOCK_BYTES - ENTRIES_AT) / PAGE_MARK_BYTES,
         GROUP_BLOCKS  = 8,   /* read, cached and written together */
         GROUP_BYTES   = GROUP_BLOCKS * BLOCK_BYTES,
         GROUP_PAGES   = GROUP_BLOCKS * BLOCK_PAGES,
@@ -30,7 +30,8 @@ enum {
 static const uint8_t magic[8] = "RQSUMS";
 
 typedef struct group {
-        page_crc sums[GROUP_PAGES];
+        uint8_t marks[GROUP_PAGES][PAGE_MARK_BYTES];
+        uint64_t newest; /* no mark has a higher index */
         bool is_dirty;
 } group;
 
@@ -62,6 +63,25 @@ page_crc page_crc_of(uint32_t page, const uint8_t *data, uint32_t page_size) {
         return sum == PAGE_CRC_UNKNOWN ? sum - 1 : sum;
 }
 
+page_mark page_mark_of(uint32_t page, const uint8_t *data, uint32_t page_size, uint64_t index) {
+        return (page_mark) { page_crc_of(page, data, page_size), index, page_hash(page, data, page_size) };
+}
+
+void page_mark_put(uint8_t out[static PAGE_MARK_BYTES], page_mark mark) {
+        rq_put_u32(out, mark.sum);
+        rq_put_u64(out + 4, mark.index);
+        rq_put_u64(out + 12, mark.hash);
+}
+
+page_mark page_mark_get(const uint8_t in[static PAGE_MARK_BYTES]) {
+        return (page_mark) { rq_get_u32(in), rq_get_u64(in + 4), rq_get_u64(in + 12) };
+}
+
+static void set_in_group(group *g, size_t at, page_mark mark) {
+        page_mark_put(g->marks[at], mark);
+        g->newest = mark.index > g->newest ? mark.index : g->newest;
+}
+
 /* --- the file ---------------------------------------------------------------------------------- */
 
 static uint64_t offset_of(size_t number) { return BLOCK_BYTES + (uint64_t) number * GROUP_BYTES; }
@@ -86,13 +106,15 @@ static bool read_group(const page_sums *s, size_t number, bool may_wait, group *
         } else if (s->fd >= 0) {
                 (void) files_io_read_at(io, s->fd, bytes, sizeof bytes, offset_of(number), &size);
         }
+        ret_group->newest = 0;
         for (size_t b = 0; b < GROUP_BLOCKS; b++) {
                 const uint8_t *block = bytes + b * BLOCK_BYTES;
                 const bool is_good = (b + 1) * BLOCK_BYTES <= size &&
                                      rq_get_u32(block) == block_crc(s, number * GROUP_BLOCKS + b, block);
                 for (size_t i = 0; i < BLOCK_PAGES; i++)
-                        ret_group->sums[b * BLOCK_PAGES + i] =
-                                is_good ? rq_get_u32(block + ENTRIES_AT + i * ENTRY_BYTES) : PAGE_CRC_UNKNOWN;
+                        set_in_group(ret_group, b * BLOCK_PAGES + i,
+                                     is_good ? page_mark_get(block + ENTRIES_AT + i * PAGE_MARK_BYTES)
+                                             : PAGE_MARK_UNKNOWN);
         }
         ret_group->is_dirty = false;
         return true;
@@ -104,8 +126,9 @@ static rq_err write_group(const page_sums *s, size_t number, const group *g) {
                 uint8_t *block = bytes + b * BLOCK_BYTES;
                 for (size_t i = 0; i < BLOCK_PAGES; i++) {
                         const size_t at = b * BLOCK_PAGES + i;
-                        rq_put_u32(block + ENTRIES_AT + i * ENTRY_BYTES,
-                                   number * GROUP_PAGES + at < s->pages ? g->sums[at] : PAGE_CRC_UNKNOWN);
+                        page_mark_put(block + ENTRIES_AT + i * PAGE_MARK_BYTES,
+                                      number * GROUP_PAGES + at < s->pages ? page_mark_get(g->marks[at])
+                                                                           : PAGE_MARK_UNKNOWN);
                 }
                 rq_put_u32(block, block_crc(s, number * GROUP_BLOCKS + b, block));
         }
@@ -167,11 +190,29 @@ rq_err page_sums_get(page_sums *s, uint32_t page, bool may_wait, page_crc *ret_s
         const rq_err r = page > s->pages || cached(s, number) != NULL ? RQ_OK : load(s, number, may_wait);
         if (r >= 0) {
                 const group *g = page <= s->pages ? cached(s, number) : NULL;
-                *ret_sum = g != NULL ? g->sums[(page - 1) % GROUP_PAGES] : PAGE_CRC_UNKNOWN;
+                *ret_sum = g != NULL ? rq_get_u32(g->marks[(page - 1) % GROUP_PAGES]) : PAGE_CRC_UNKNOWN;
                 if (*ret_sum == PAGE_CRC_UNKNOWN && g != NULL && (s->first_missing == 0 || page < s->first_missing))
                         s->first_missing = page;
         }
         (void) pthread_mutex_unlock(&s->mutex);
+        return r;
+}
+
+rq_err page_sums_visit(page_sums *s, uint64_t since, page_mark_visitor *visit, void *arg, uint32_t *ret_pages) {
+        rq_err r = RQ_OK;
+        *ret_pages = UINT32_MAX;
+        for (size_t number = 0; number * GROUP_PAGES < *ret_pages && r >= 0; number++) {
+                const size_t before = number * GROUP_PAGES;
+                (void) pthread_mutex_lock(&s->mutex);
+                if (before < s->pages && cached(s, number) == NULL)
+                        r = load(s, number, true);
+                *ret_pages = s->pages < *ret_pages ? s->pages : *ret_pages;
+                const group *g = cached(s, number);
+                for (size_t at = 0; g != NULL && g->newest >= since && at < GROUP_PAGES && before + at < s->pages; at++)
+                        if (page_mark_get(g->marks[at]).index >= since)
+                                visit(arg, (uint32_t) (before + at + 1), page_mark_get(g->marks[at]));
+                (void) pthread_mutex_unlock(&s->mutex);
+        }
         return r;
 }
 
@@ -212,13 +253,13 @@ static void note_recent(page_sums *s, uint32_t page) {
 }
 
 /* The page is in the file, or follows its last one. */
-static rq_err put(page_sums *s, uint32_t page, page_crc sum) {
+static rq_err put(page_sums *s, uint32_t page, page_mark mark) {
         const size_t number = (page - 1) / GROUP_PAGES;
         (void) pthread_mutex_lock(&s->mutex);
         const rq_err r = cached(s, number) != NULL ? RQ_OK : load(s, number, true);
         if (r >= 0) {
                 group *g = *slot_of(s, number);
-                g->sums[(page - 1) % GROUP_PAGES] = sum;
+                set_in_group(g, (page - 1) % GROUP_PAGES, mark);
                 g->is_dirty = true;
                 s->pages = page > s->pages ? page : s->pages;
                 note_recent(s, page);
@@ -227,10 +268,10 @@ static rq_err put(page_sums *s, uint32_t page, page_crc sum) {
         return r;
 }
 
-rq_err page_sums_resize(page_sums *s, uint32_t pages) {
+rq_err page_sums_resize(page_sums *s, uint32_t pages, uint64_t index) {
         rq_err r = RQ_OK;
         while (r >= 0 && s->pages < pages)
-                r = put(s, s->pages + 1, 0);
+                r = put(s, s->pages + 1, (page_mark) { .index = index });
         (void) pthread_mutex_lock(&s->mutex);
         s->pages = pages < s->pages ? pages : s->pages;
         s->first_missing = s->first_missing <= s->pages ? s->first_missing : 0;
@@ -238,9 +279,9 @@ rq_err page_sums_resize(page_sums *s, uint32_t pages) {
         return r;
 }
 
-rq_err page_sums_set(page_sums *s, uint32_t page, page_crc sum) {
-        const rq_err r = page - 1 > s->pages ? page_sums_resize(s, page - 1) : RQ_OK;
-        return r < 0 ? r : put(s, page, sum);
+rq_err page_sums_set(page_sums *s, uint32_t page, page_mark mark) {
+        const rq_err r = page - 1 > s->pages ? page_sums_resize(s, page - 1, mark.index) : RQ_OK;
+        return r < 0 ? r : put(s, page, mark);
 }
 
 /* --- saving. Under `changing`. ------------------------------------------------------------------- */
@@ -290,8 +331,8 @@ rq_err page_sums_save(page_sums *s, sums_state *ret_state) {
                 if (page > s->pages)
                         continue;
                 ret_state->recent[ret_state->count].page = page;
-                ret_state->recent[ret_state->count++].sum =
-                        find_group(s, (page - 1) / GROUP_PAGES)->sums[(page - 1) % GROUP_PAGES];
+                ret_state->recent[ret_state->count++].mark =
+                        page_mark_get(find_group(s, (page - 1) / GROUP_PAGES)->marks[(page - 1) % GROUP_PAGES]);
         }
         page_sums_unlock(s);
         return r;
@@ -332,7 +373,7 @@ rq_err page_sums_open(const files_io *io, int folder_fd, int flags, const sums_s
                 return RQ_ENOMEM;
         s->first_missing = read_first_missing(s);
         for (uint32_t i = 0; i < state->count; i++)
-                if (state->recent[i].page <= pages && put(s, state->recent[i].page, state->recent[i].sum) < 0)
+                if (state->recent[i].page <= pages && put(s, state->recent[i].page, state->recent[i].mark) < 0)
                         return RQ_ENOMEM;
         *ret_sums = RQ_TAKE(s, NULL);
         return RQ_OK;
@@ -375,7 +416,7 @@ rq_err page_sums_build(const files_io *io, int folder_fd, const char *name, int 
                 size_t size = 0;
                 r = files_io_read_at(io, database_fd, data, BUILD_BYTES, offset, &size);
                 for (size_t at = 0; r >= 0 && at + page_size <= size; at += page_size)
-                        r = put(s, s->pages + 1, page_crc_of(s->pages + 1, data + at, page_size));
+                        r = put(s, s->pages + 1, page_mark_of(s->pages + 1, data + at, page_size, 0));
         }
         s->first_missing = 0;
         s->has_more |= whole_file;

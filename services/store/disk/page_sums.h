@@ -1,5 +1,5 @@
-/* The checksum of each page of a database file: the file *sums*, and a cache of it that is filled on demand
- * (docs/internals/storage.md#checksums; format: docs/internals/disk-format-store.md#sums).
+/* The checksum, last change and hash of each page of a database file: the file *sums*, and a cache of it that is filled
+ * on demand (docs/internals/storage.md#checksums; format: docs/internals/disk-format-store.md#sums).
  *
  * Most checkpoints don't write that file. The sums that have changed since its last sync are stored in *state*, which
  * a checkpoint syncs anyway. *state* also has a random id, which is part of each block's checksum. So a block that is
@@ -31,13 +31,27 @@ static inline bool page_crc_matches(page_crc sum, uint32_t page, const uint8_t *
         return sum == PAGE_CRC_UNKNOWN || sum == page_crc_of(page, data, page_size);
 }
 
-enum { SUMS_RECENT_MAX = 120 };
+/* What is recorded of a page. The index and the hash are for mirrors, and count only with a known sum. */
+typedef struct page_mark {
+        page_crc sum;
+        uint64_t index; /* of the checkpoint that wrote the page last; 0: unknown */
+        uint64_t hash;  /* page_hash() */
+} page_mark;
+
+#define PAGE_MARK_UNKNOWN ((page_mark) { .sum = PAGE_CRC_UNKNOWN })
+
+page_mark page_mark_of(uint32_t page, const uint8_t *data, uint32_t page_size, uint64_t index);
+
+enum { SUMS_RECENT_MAX = 120, PAGE_MARK_BYTES = 20 };
+
+void page_mark_put(uint8_t out[static PAGE_MARK_BYTES], page_mark mark);
+page_mark page_mark_get(const uint8_t in[static PAGE_MARK_BYTES]);
 
 /* What *state* records. */
 typedef struct sums_state {
         uint64_t id; /* 0: no page has a sum */
         uint32_t count;
-        struct { uint32_t page; page_crc sum; } recent[SUMS_RECENT_MAX]; /* these override the file */
+        struct { uint32_t page; page_mark mark; } recent[SUMS_RECENT_MAX]; /* these override the file */
 } sums_state;
 
 typedef struct page_sums page_sums;
@@ -68,6 +82,11 @@ uint32_t page_sums_pages(page_sums *s);
 /* Errors: RQ_ENOMEM; RQ_EAGAIN (without may_wait: the disk would have to be read). */
 rq_err page_sums_get(page_sums *s, uint32_t page, bool may_wait, page_crc *ret_sum);
 
+/* Visits the pages whose index is at least `since`, in ascending order. The visitor must not use the sums.
+ * *ret_pages: the least size of the file meanwhile. Pages after that may have been skipped. Errors: RQ_ENOMEM. */
+typedef void page_mark_visitor(void *arg, uint32_t page, page_mark mark);
+rq_err page_sums_visit(page_sums *s, uint64_t since, page_mark_visitor *visit, void *arg, uint32_t *ret_pages);
+
 /* The lowest page that is known to lack a sum; 0: there is none. It does no I/O. */
 uint32_t page_sums_first_missing(page_sums *s);
 
@@ -82,8 +101,8 @@ void page_sums_lock(page_sums *s);
 void page_sums_unlock(page_sums *s);
 
 /* A page after the end extends the file, with zeros in between. Errors: RQ_ENOMEM. */
-rq_err page_sums_set(page_sums *s, uint32_t page, page_crc sum);
-rq_err page_sums_resize(page_sums *s, uint32_t pages);
+rq_err page_sums_set(page_sums *s, uint32_t page, page_mark mark);
+rq_err page_sums_resize(page_sums *s, uint32_t pages, uint64_t index);
 
 /* All pages from first to last have a sum now, because the caller has added the missing ones. Syncs the file if
  * there were any. Errors: as page_sums_save(). */

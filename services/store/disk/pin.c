@@ -158,24 +158,28 @@ bool pin_read_cached(const pin *p, uint32_t page, uint8_t *ret_page) {
         return live_files_read_cached(&p->set->files, &at, ret_page) && is_still(p->set, epoch);
 }
 
-/* --- images ------------------------------------------------------------------------------------ */
-
-/* Marks the pages that the pin reads from the WAL. While there are any, the mutex keeps the WAL from restarting. */
-static void mark_wal_pages(const pin *p, uint8_t *marks) {
+/* While the state has frames that aren't copied, the mutex keeps the WAL from restarting. */
+uint64_t pin_visit_wal(const pin *p, uint64_t after, pin_page_visitor *visit, void *arg) {
         enum { STEP = 1024 };
         const pin_state *s = &p->state;
         uint32_t pages[STEP];
         (void) pthread_mutex_lock(&p->set->mutex);
-        for (uint64_t at = atomic_load(&p->set->copied); at < s->frames; at += STEP) {
+        const uint64_t copied = atomic_load(&p->set->copied);
+        for (uint64_t at = copied > after ? copied : after; at < s->frames; at += STEP) {
                 const uint32_t first = (uint32_t) (at - s->base),
                                count = s->frames - at < STEP ? (uint32_t) (s->frames - at) : STEP;
                 wal_index_pages(p->set->index, first, first + count, pages);
                 for (uint32_t i = 0; i < count; i++)
                         if (pages[i] <= s->pages)
-                                marks[pages[i] / 8] |= (uint8_t) (1u << pages[i] % 8);
+                                visit(arg, pages[i]);
         }
         (void) pthread_mutex_unlock(&p->set->mutex);
+        return copied;
 }
+
+/* --- images ------------------------------------------------------------------------------------ */
+
+static void set_bit(void *bits, uint32_t page) { ((uint8_t *) bits)[page / 8] |= (uint8_t) (1u << page % 8); }
 
 static void close_image(image **i) { *i = image_close(*i); }
 
@@ -188,7 +192,7 @@ rq_err pin_open_image(const pin *p, image_set *images, uint64_t index, image **r
         if (data == NULL)
                 return RQ_ENOMEM;
         uint8_t *in_wal = data + s->page_size; /* a bit for each page */
-        mark_wal_pages(p, in_wal);
+        (void) pin_visit_wal(p, 0, set_bit, in_wal);
         rq_err r = image_open_seen(images, index, pin_bytes(p), s->page_size, &i);
         for (uint32_t page = 1; r >= 0 && page <= s->pages; page++) {
                 page_place old;

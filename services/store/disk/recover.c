@@ -378,11 +378,11 @@ static rq_err forget_unfinished(recover_context *c, uint32_t frames) {
                 return files_io_error(errno);
         const uint64_t there = (uint64_t) st.st_size / f->state.database.page_size;
         page_sums_lock(f->sums);
-        rq_err r = there < page_sums_pages(f->sums) ? page_sums_resize(f->sums, (uint32_t) there) : RQ_OK;
+        rq_err r = there < page_sums_pages(f->sums) ? page_sums_resize(f->sums, (uint32_t) there, 0) : RQ_OK;
         for (uint32_t frame = 1; r >= 0 && frame <= frames; frame++) {
                 const uint32_t page = frame_sums_get(f->frames, frame).page;
                 if (page >= 1 && page <= page_sums_pages(f->sums))
-                        r = page_sums_set(f->sums, page, PAGE_CRC_UNKNOWN);
+                        r = page_sums_set(f->sums, page, PAGE_MARK_UNKNOWN);
         }
         page_sums_unlock(f->sums);
         return r;
@@ -446,7 +446,7 @@ static rq_err copy_intended(recover_context *c) {
         if (f->last.kind == INTENT_PAGES)
                 return intent_pages_copy(&files, f->intent_fd, &f->last);
         const rq_err r = wal_newest_find(f->frames, 0, f->keep.frames, &newest);
-        return r < 0 ? r : wal_copy(&files, &newest, NULL, NULL);
+        return r < 0 ? r : wal_copy(&files, &newest, f->last.position.index, NULL, NULL);
 }
 
 /* Finishes the checkpoint that had begun. */

@@ -18,12 +18,12 @@ enum {
         SECTION_FOLDER   = 2, /* disk id, generation, the file's bytes, page size, change counter, checksum of page 1,
                                * zero */
         SECTION_SETTINGS = 3, /* flags, zero */
-        SECTION_SUMS     = 4, /* id, count, zero, and so many pages with their sums */
+        SECTION_SUMS     = 4, /* id, count, size of each, and so many pages with their marks */
 
         FOLDER_BYTES     = 48,
         SETTINGS_BYTES   = 8,
         SUMS_BYTES       = 16,
-        RECENT_SUM_BYTES = 8,
+        RECENT_SUM_BYTES = 4 + PAGE_MARK_BYTES,
 
         SETTING_FOREIGN_KEYS = 1,
         SETTINGS_KNOWN       = SETTING_FOREIGN_KEYS,
@@ -112,17 +112,20 @@ static rq_err append_sums(rq_buf *bytes, const sums_state *sums) {
         uint8_t data[SUMS_BYTES + SUMS_RECENT_MAX * RECENT_SUM_BYTES] = {0}, *p = data + SUMS_BYTES;
         rq_put_u64(data, sums->id);
         rq_put_u32(data + 8, sums->count);
+        rq_put_u32(data + 12, RECENT_SUM_BYTES);
         for (uint32_t i = 0; i < sums->count; i++, p += RECENT_SUM_BYTES) {
                 rq_put_u32(p, sums->recent[i].page);
-                rq_put_u32(p + 4, sums->recent[i].sum);
+                page_mark_put(p + 4, sums->recent[i].mark);
         }
         return append_section(bytes, SECTION_SUMS, data, (size_t) (p - data));
 }
 
-/* A later version may list more sums than fit here. Then all are rebuilt. */
+/* A later version may list more sums than fit here, or other ones. Then all are rebuilt. */
 static rq_err get_sums(rq_bytes data, sums_state *sums) {
         const uint32_t count = rq_get_u32(data.data + 8);
         const uint8_t *p = data.data + SUMS_BYTES;
+        if (rq_get_u32(data.data + 12) != RECENT_SUM_BYTES)
+                return RQ_OK;
         if (count > (data.size - SUMS_BYTES) / RECENT_SUM_BYTES)
                 return RQ_ECORRUPT;
         if (count > SUMS_RECENT_MAX || rq_get_u64(data.data) == 0)
@@ -131,7 +134,7 @@ static rq_err get_sums(rq_bytes data, sums_state *sums) {
         sums->count = count;
         for (uint32_t i = 0; i < count; i++, p += RECENT_SUM_BYTES) {
                 sums->recent[i].page = rq_get_u32(p);
-                sums->recent[i].sum = rq_get_u32(p + 4);
+                sums->recent[i].mark = page_mark_get(p + 4);
                 if (sums->recent[i].page == 0)
                         return RQ_ECORRUPT;
         }

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "database/page_hash.h"
 #include "disk/database_file.h"
 #include "disk/image.h"
 #include "disk/pace.h"
@@ -75,7 +76,8 @@ rq_err wal_newest_verify(const wal_newest *n, const live_files *files, const wri
         return r;
 }
 
-rq_err wal_copy(const live_files *files, const wal_newest *newest, image_set *images, const write_pace *pace) {
+rq_err wal_copy(const live_files *files, const wal_newest *newest, uint64_t index, image_set *images,
+                const write_pace *pace) {
         const uint32_t page_size = files->page_size;
         RQ_CLEANUP(rq_freep) uint8_t *page = malloc(page_size);
         pace_state written = {0};
@@ -87,13 +89,14 @@ rq_err wal_copy(const live_files *files, const wal_newest *newest, image_set *im
                 if (r < 0)
                         return r;
                 image_set_save(images, number);
+                const page_crc sum = frame_sums_get(files->frames, wal_newest_frame(newest, i)).sum;
                 r = live_files_write(files, number, page,
-                                     frame_sums_get(files->frames, wal_newest_frame(newest, i)).sum);
+                                     (page_mark) { sum, index, page_hash(number, page, page_size) });
                 if (r < 0)
                         return r;
                 pace_wrote(pace, &written, files->io, files->database_fd, (uint64_t) (number - 1) * page_size,
                            page_size);
         }
         image_set_cut(images, newest->pages);
-        return live_files_resize(files, newest->pages);
+        return live_files_resize(files, newest->pages, index);
 }

@@ -32,10 +32,10 @@ rq_err wal_newest_verify(const wal_newest *n, const live_files *files, const str
 
 /* Copies the pages, and sets the file's size: pages that were freed before they were ever written are in no frame.
  * The images are told of each page before it is overwritten, and of the new size before the file is cut. images and
- * pace may be NULL. Syncs nothing. May be repeated.
+ * pace may be NULL. index: of the last frame's commit. Syncs nothing. May be repeated.
  * Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT (a frame is damaged). */
 struct image_set;
-rq_err wal_copy(const live_files *files, const wal_newest *newest, struct image_set *images,
+rq_err wal_copy(const live_files *files, const wal_newest *newest, uint64_t index, struct image_set *images,
                 const struct write_pace *pace);
 
 #endif

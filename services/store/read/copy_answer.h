@@ -1,4 +1,4 @@
-/* Answers that are copies of the database: its file, its SQL, or the pages that somebody's copy lacks. */
+/* Answers that are copies of the database: its file, or its SQL. */
 #ifndef RQ_STORE_COPY_ANSWER_H
 #define RQ_STORE_COPY_ANSWER_H
 
@@ -10,8 +10,6 @@ enum { COPY_PROBLEM_BYTES = 256 };
 
 typedef struct copy_answer {
         files *files;
-        const applier *applier;
-        uint64_t database;        /* its number */
         sqlite3 *db;
         struct past_db *past;     /* what db reads; NULL: the database as it is */
         sqlite3_stmt *snapshot;   /* the read transaction ends when it is reset */
@@ -24,17 +22,7 @@ typedef struct copy_answer {
         char problem[COPY_PROBLEM_BYTES]; /* out: why it failed, if the error doesn't say it */
 } copy_answer;
 
-/* Whether the request asks for one: a backup, or pages. */
-bool copy_answer_gives(const Rq__Request *request);
-
-/* To be called before the transaction begins. */
-void copy_answer_prepare(files *f, const Rq__Request *request);
-
-/* Errors: RQ_EINVAL (problem says what is wrong with the request), RQ_ECANCELED, those of db_dump() and
- * db_copy_out(). */
-rq_err copy_answer_run(copy_answer *a, const Rq__Export *export);
-
-/* The databases of a cluster share its id, and a mirror of one must not be taken for a mirror of another. */
-rq_uuid mirror_identity(const applier *a, uint64_t number);
+/* Errors: RQ_ECANCELED, and those of db_dump() and db_copy_out(). */
+rq_err copy_answer_run(copy_answer *a, const Rq__Backup *backup);
 
 #endif

@@ -649,12 +649,13 @@ static db_read_outcome export_rows(db_reader *r, rows_text_form form) {
         return outcome;
 }
 
+static bool is_backup(const Rq__Request *q) { return request_export_content(q) == RQ__EXPORT__CONTENT_BACKUP; }
+
 static db_read_outcome copy_database(db_reader *r) {
-        copy_answer a = { .files = r->files, .applier = r->applier, .db = r->db, .past = r->past,
-                          .database = r->query->database, .snapshot = r->snapshot,
+        copy_answer a = { .files = r->files, .db = r->db, .past = r->past, .snapshot = r->snapshot,
                           .index = r->index, .stop = r->stop, .send = r->send, .room = r->room,
                           .arg = r->send_arg };
-        const rq_err e = copy_answer_run(&a, r->query->exported);
+        const rq_err e = copy_answer_run(&a, r->query->exported->backup);
         if (e == RQ_OK)
                 return DB_READ_DONE;
         if (is_stopped(r) || a.gave_up)
@@ -682,7 +683,7 @@ static db_read_outcome report_foreign_keys(db_reader *r) {
 static db_read_outcome answer_file(db_reader *r) {
         json_reset_bytes(r->json); /* the answer isn't JSON */
         r->problem[0] = '\0';
-        if (copy_answer_gives(r->query))
+        if (is_backup(r->query))
                 return copy_database(r);
         if (request_export_content(r->query) == RQ__EXPORT__CONTENT_FOREIGN_KEYS)
                 return report_foreign_keys(r);
@@ -769,7 +770,6 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
         r->rows = r->bytes_sent = 0;
         r->over = NULL;
 
-        copy_answer_prepare(r->files, query);
         renew_statistics(r);
         if (r->past == NULL)
                 statements_set_changed_index(r->statements, applier_changed_index(r->applier));
@@ -779,7 +779,7 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
         sqlite_memory_read_begin();
         db_read_outcome outcome;
         const char *problem = enter_session(r);
-        const bool exact = copy_answer_gives(query) && r->past == NULL;
+        const bool exact = is_backup(query) && r->past == NULL;
         if (problem != NULL || has_disallowed_pragma(r, query)) {
                 r->index = applier_lo(r->applier);
                 json_end(r->json, problem != NULL ? problem : fail_request(r, ERROR_SQLITE_AUTH, "disallowed pragma"));
@@ -797,7 +797,7 @@ db_read_outcome db_reader_run(db_reader *r, const Rq__Request *query, const atom
                         r->index = r->past != NULL ? r->past_index : applier_hi(r->applier);
                 if (!r->trying)
                         r->schema_index = applied_index;
-                if (!copy_answer_gives(query))
+                if (!is_backup(query))
                         rq_sqlite_watch(must_stop, r);
                 outcome = run_in_snapshot(r);
                 rq_sqlite_watch(NULL, NULL);

@@ -1,7 +1,9 @@
 #include "read/read_job.h"
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "disk/damage.h"
+#include "mirrors/responses.h"
 #include "read/archive_job.h"
 #include "read/past_job.h"
 #include "request.h"
@@ -130,6 +132,32 @@ static read_event *run_past(read_worker *w, read_job *job) {
         return failure(job, kind, task.problem);
 }
 
+/* --- mirrors ---------------------------------------------------------------------------------- */
+
+/* A bounded response is one event, which needs no credit. So no thread waits for a slow link. */
+static read_event *run_mirror(read_worker *w, read_job *job) {
+        RQ_CLEANUP(mirror_job_done) mirror_job j = { .database = job->database, .stop = &job->stop,
+                                                     .send = read_worker_send, .arg = w };
+        const rq_bytes body = request_mirror_body(job->query);
+        mirror_request request;
+        page_question question;
+        rq_err r;
+        if (job->query->as_of != NULL || job->query->branch != NULL)
+                return failure(job, READ_INVALID, "a mirror follows the current state: as_of and branch don't apply");
+        if (mirror_request_decode(body, &request))
+                r = mirror_respond(&j, &request);
+        else if (page_question_decode(body, &question))
+                r = mirror_respond_0_6(&j, &question);
+        else
+                return failure(job, READ_INVALID, "the body isn't what rqctl mirror sends");
+        if (r == RQ_ECANCELED)
+                return NULL;
+        if (r < 0)
+                return failure(job, READ_FAILED,
+                               r == RQ_EAGAIN ? "a commit is taking long, try again" : rq_err_text(r));
+        return read_event_new(job, READ_LAST, j.head.index, rq_buf_bytes(&j.out));
+}
+
 /* --- by kind ---------------------------------------------------------------------------------- */
 
 static read_event *run_by_kind(read_worker *w, read_job *job) {
@@ -137,6 +165,8 @@ static read_event *run_by_kind(read_worker *w, read_job *job) {
                 return run_step(w, job, job->query);
         if (job->archive != NULL)
                 return archive_job_run(w, job);
+        if (request_export_content(job->query) == RQ__EXPORT__CONTENT_PAGES)
+                return run_mirror(w, job);
         /* A branch operation, or a read or an export of another state than the current one. */
         if (job->query->as_of != NULL || job->query->branch != NULL)
                 return run_past(w, job);

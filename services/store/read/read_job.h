@@ -10,7 +10,7 @@ read_event *read_job_run(read_worker *w, read_job *job);
 
 /* Whether read_job_try() accepts this kind of job. */
 static inline bool read_job_may_be_quick(const read_job *job) {
-        return job->query->as_of == NULL && job->query->branch == NULL && job->archive == NULL;
+        return job->query->as_of == NULL && job->query->branch == NULL && job->query->kind != RQ__REQUEST__KIND__EXPORT;
 }
 
 /* Runs the job on the loop if it is known to be quick. True: answer was called with the whole result, in borrowed

@@ -3,8 +3,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
-#include "disk/page_notes.h"
-#include "read/copy_answer.h"
+#include "mirrors/mirror_job.h"
 #include "registry/slot.h"
 #include "sqlite/connection.h"
 
@@ -25,16 +24,15 @@ const closed_pages *registry_closed_pages(const registry *r, uint64_t number) {
         const slot *s = slot_find(r, number);
         if (k == NULL || registry_refuses(r, number) || (s != NULL && (slot_is_busy(s) || s->phase == SLOT_FAILED)))
                 return NULL;
-        k->wanted_until_us = rq_clock_mono_us() + PAGE_NOTES_WANTED_US;
+        k->wanted_until_us = rq_clock_mono_us() + PAGE_TABLE_WANTED_US;
         return &k->pages;
 }
 
-/* After a failure, its mirrors compare all pages. */
+/* After a failure, its mirrors open it again. */
 void closed_pages_keep(slot *s) {
         const database *d = &s->db;
-        page_notes *notes = files_page_notes(d->files);
-        const uint64_t until_us = page_notes_wanted_until_us(notes);
-        if (until_us <= rq_clock_mono_us())
+        const page_source source = page_table_source(files_page_table(d->files));
+        if (source.wanted_until_us <= rq_clock_mono_us())
                 return;
         const int64_t count = connection_get_number(d->status_db, "PRAGMA page_count"),
                       size = connection_get_number(d->status_db, "PRAGMA page_size");
@@ -43,10 +41,10 @@ void closed_pages_keep(slot *s) {
                 free(k);
                 return;
         }
-        const page_answer answer = { .page_size = (uint32_t) size, .index = d->state.index,
-                                     .database_id = mirror_identity(d->applier, s->entry.number),
-                                     .notes = *page_notes_id(notes) };
-        *k = (kept_pages) { .pages = { s->entry.number, answer, (uint32_t) count }, .wanted_until_us = until_us };
+        *k = (kept_pages) { .pages = { .number = s->entry.number, .index = d->state.index, .source_id = source.id,
+                                       .database_id = mirror_identity(d), .page_size = (uint32_t) size,
+                                       .page_count = (uint32_t) count },
+                            .wanted_until_us = source.wanted_until_us };
         rq_list_append(&s->registry->closed, &k->node);
 }
 
@@ -54,9 +52,9 @@ void closed_pages_resume(slot *s) {
         kept_pages *k = slot_is_default(s) ? NULL : rq_table_get(&s->registry->closed_by_number, s->entry.number);
         if (k == NULL)
                 return;
-        const page_answer *last = &k->pages.answer;
-        if (last->index == s->db.state.index)
-                page_notes_resume(files_page_notes(s->db.files), &last->notes, last->index, k->wanted_until_us);
+        if (k->pages.index == s->db.state.index)
+                page_table_resume(files_page_table(s->db.files),
+                                  &(page_source) { k->pages.source_id, k->pages.index, k->wanted_until_us });
         forget(s->registry, k);
 }
 

@@ -82,7 +82,7 @@ void read_send_event(reads *r, read_request *q, read_event *e) {
         switch (e->kind) {
         case READ_PIECE:
         case READ_LAST:
-                read_send_piece(r, q,
+                read_send_whole(r, q,
                                 &(result_header) { .index = e->index, .last = e->kind == READ_LAST,
                                                    .status = e->status },
                                 rq_bytes_of(e->bytes, e->size));

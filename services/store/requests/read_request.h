@@ -15,16 +15,34 @@
 #define READ_STOPPING_TEXT "this node is stopping"
 #define READ_REPLACED_TEXT "the database was replaced while this read ran, try again"
 
+/* Mirrors' jobs at a time, on this node. One database gets half of each. */
+enum { MIRROR_UPDATES_MAX = 4, MIRROR_CHUNKS_MAX = 2, MIRROR_WHOLES_MAX = 8 };
+enum { WATCH_WORDS = 64 };
+
+typedef enum mirror_lane { LANE_UPDATE, LANE_CHUNK, LANE_WHOLE, MIRROR_LANES } mirror_lane;
+
 /* What a read waits for, in this order. */
 typedef enum read_wait {
         WAIT_GATE,       /* until the gate's index is known */
         WAIT_ROUTER,     /* until the router has reached its index */
         WAIT_EVERYWHERE, /* until all databases have */
         WAIT_CHANGE,     /* a mirror that is current: until its database has applied an entry of its own */
+        WAIT_LANE,       /* a mirror: until its lane has a place. Each lane has a list */
+        WAIT_LAST_LANE = WAIT_LANE + MIRROR_LANES - 1,
         WAIT_DATABASE,   /* until its use has news */
         WAIT_SURVEY,     /* a check of the node's readiness: until another database has caught up */
         READ_WAITS,
 } read_wait;
+
+/* Zeros for other reads. */
+typedef struct mirror_read {
+        bool waits;            /* while its database is at this index: */
+        uint64_t index;
+        uint64_t source;       /* and has the source that it had when the wait began */
+        bool has_lane, has_turn;
+        mirror_lane lane;
+        uint64_t needed_index; /* in its lane: a response of an earlier state may be stale */
+} mirror_read;
 
 typedef struct read_request {
         request base;
@@ -45,6 +63,7 @@ typedef struct read_request {
         bool ordered;             /* consensus has said what it is to see */
         uint64_t number;
         Rq__Request__Wait waits_for;
+        mirror_read mirror;
         struct read_request *next_spare;
 } read_request;
 
@@ -72,6 +91,13 @@ struct reads {
         bool gate_known, alone;
         uint64_t gate_index, alone_at_us;
 
+        struct {
+                uint64_t watched[WATCH_WORDS]; /* a bit for each database that mirrors wait for. Some share one */
+                bool has_news;                 /* one of them has applied something */
+                const read_request *running[MIRROR_LANES][MIRROR_WHOLES_MAX];
+                rq_task admit;
+        } mirrors;
+
         rq_histogram took;           /* reads, from their arrival to the end of their answer */
         read_request *spares;
         uint32_t spare_count;
@@ -91,7 +117,9 @@ void read_free(reads *r, read_request *q);
 rq_err reads_init_waits(reads *r, rq_loop *loop); /* Errors: RQ_ENOMEM. */
 /* Runs it, refuses it, or lets it wait. True: it waits, and reads_set_deadlines() is due. */
 bool read_advance(reads *r, read_request *q, uint64_t deadline_us);
+void reads_advance_ready(reads *r, wait_applied *list, uint64_t index);
 void reads_set_deadlines(reads *r);
+bool read_is_stalled(const reads *r, uint64_t number); /* its writer has met a damaged page, and applies nothing more */
 void reads_refuse_waiting(reads *r, Rq__RequestFailed__Reason reason, const char *text);
 
 /* read_answers.c */
@@ -105,9 +133,17 @@ void read_send_whole(reads *r, const read_request *q, const result_header *end, 
 void read_send_event(reads *r, read_request *q, read_event *e);
 void read_answer_catalog(reads *r, read_request *q); /* frees it */
 
-/* read_mirrors.c. Both return false for other requests. */
-bool read_lacks_change(const reads *r, const read_request *q);
+/* read_mirrors.c */
+void read_note_mirror(read_request *q); /* of one that asks for pages */
+bool read_mirror_is_current(reads *r, read_request *q); /* of one that waits */
+void reads_wake_mirrors(reads *r);                   /* continues those that aren't current any more */
 bool read_confirm_mirror(reads *r, read_request *q); /* true: its database is closed; it was answered and freed */
+/* To be called when one with a lane could run on d. True: it waits there. The rest accept any read. */
+bool read_mirror_queues(reads *r, read_request *q, const database *d, uint64_t deadline_us);
+void read_mirror_runs(reads *r, read_request *q);
+void read_mirror_has_run(reads *r, read_request *q);
+void reads_admit_mirrors(void *arg);
+void read_share_response(reads *r, const read_request *q, read_event *e); /* with equal requests in its lane */
 
 /* read_archives.c */
 bool read_begin_archive(reads *r, read_request *q, uint64_t deadline_us);

@@ -26,8 +26,7 @@ static bool may_be_lowered(const read_request *q) {
         return q->waits_for == RQ__REQUEST__WAIT__VISIBLE || checks_readiness(q);
 }
 
-/* Whether the database's writer has met a damaged page, and applies nothing more. */
-static bool is_stalled(const reads *r, uint64_t number) {
+bool read_is_stalled(const reads *r, uint64_t number) {
         const database *d = registry_running(r->registry, number);
         apply_status status = {0};
         if (d != NULL && damage_get(files_damage(d->files), NULL) != DAMAGE_NONE)
@@ -101,7 +100,7 @@ static void on_use_event(database_use *use, use_event event) {
         }
         if (event == USE_NEWS && (q->wait.in != &r->waits[WAIT_DATABASE] ||
                                   (!registry_is_applied(use, q->wait.index) && registry_blocked_by(use) == RQ_OK &&
-                                   !is_stalled(r, q->database))))
+                                   !read_is_stalled(r, q->database))))
                 return;
         wait_applied_remove(q->wait.in, &q->wait);
         if (event == USE_FAILED)
@@ -168,13 +167,21 @@ static bool advance_in_database(reads *r, read_request *q, uint64_t index, uint6
         if (index < q->database)
                 index = q->database;
         bool is_applied = registry_is_applied(&q->use, index);
-        if (!is_applied && is_stalled(r, q->database) && !(is_applied = needs_no_stalled_write(q)))
+        if (!is_applied && read_is_stalled(r, q->database) && !(is_applied = needs_no_stalled_write(q)))
                 return wait_for_stalled(r, q, index, deadline_us);
         if (q->survey_index != 0 && is_applied && begin_survey(r, q, index, deadline_us))
                 return true;
         database *d = is_applied ? registry_enter(&q->use) : NULL;
         if (d == NULL)
                 return wait_for_database(r, q, index, deadline_us);
+        if (q->mirror.waits && read_mirror_is_current(r, q)) {
+                registry_release(&q->use);
+                return wait_for(r, q, WAIT_CHANGE, 0, deadline_us);
+        }
+        if (q->mirror.has_lane && read_mirror_queues(r, q, d, deadline_us)) {
+                registry_leave(&q->use);
+                return true;
+        }
         /* The log may continue beyond the database's last entry, and its state there is the same. */
         Rq__Moment *as_of = q->job.query->as_of;
         if (as_of != NULL && as_of->index > d->state.index && as_of->index <= router_catalog(r->router)->index &&
@@ -205,10 +212,6 @@ bool read_advance(reads *r, read_request *q, uint64_t deadline_us) {
                         return wait_for(r, q, WAIT_ROUTER, index, deadline_us);
                 if (query->wait == RQ__REQUEST__WAIT__EVERY_DATABASE && router_applied_index(r->router) < index)
                         return wait_for(r, q, WAIT_EVERYWHERE, index, deadline_us);
-                if (query->exported != NULL && read_lacks_change(r, q))
-                        return wait_for(r, q, WAIT_CHANGE, 0, deadline_us);
-                if (query->exported != NULL && read_confirm_mirror(r, q))
-                        return false;
                 if (q->archive == NULL && read_exports_archive(query))
                         return read_begin_archive(r, q, deadline_us);
                 if (query->kind == RQ__REQUEST__KIND__CATALOG && q->database == DEFAULT_DATABASE) {
@@ -216,12 +219,17 @@ bool read_advance(reads *r, read_request *q, uint64_t deadline_us) {
                         return false;
                 }
         }
+        if (q->mirror.waits && q->use.slot == NULL && registry_reached_index(r->registry, q->database) >= index &&
+            read_mirror_is_current(r, q))
+                return wait_for(r, q, WAIT_CHANGE, 0, deadline_us);
+        if (request_export_content(query) == RQ__EXPORT__CONTENT_PAGES && read_confirm_mirror(r, q))
+                return false;
         return advance_in_database(r, q, index, deadline_us);
 }
 
 /* --- events ------------------------------------------------------------------------------------- */
 
-static void advance_ready(reads *r, wait_applied *list, uint64_t index) {
+void reads_advance_ready(reads *r, wait_applied *list, uint64_t index) {
         for (wait_item *item; (item = wait_applied_ready(list, index)) != NULL;)
                 (void) read_advance(r, of_wait(item), item->deadline_us);
 }
@@ -232,32 +240,18 @@ static void advance_all(reads *r, read_wait what) {
         wait_applied_init(&all);
         for (wait_item *item; (item = wait_applied_ready(&r->waits[what], UINT64_MAX)) != NULL;)
                 wait_applied_add(&all, item, 0, item->deadline_us);
-        advance_ready(r, &all, UINT64_MAX);
+        reads_advance_ready(r, &all, UINT64_MAX);
         reads_set_deadlines(r);
 }
 
-static void advance_mirrors(reads *r) {
-        wait_applied changed, *list = &r->waits[WAIT_CHANGE];
-        wait_applied_init(&changed);
-        for (rq_list *node = list->by_index.next, *next; node != &list->by_index; node = next) {
-                read_request *q = of_index_node(node);
-                next = node->next;
-                if (read_lacks_change(r, q))
-                        continue;
-                wait_applied_remove(list, &q->wait);
-                wait_applied_add(&changed, &q->wait, 0, q->wait.deadline_us);
-        }
-        advance_ready(r, &changed, UINT64_MAX);
-}
-
 void reads_routed(reads *r) {
-        if (r->waits[WAIT_CHANGE].count > 0)
-                advance_mirrors(r);
+        if (r->mirrors.has_news)
+                reads_wake_mirrors(r);
         if (r->waits[WAIT_ROUTER].count + r->waits[WAIT_EVERYWHERE].count + r->waits[WAIT_SURVEY].count == 0)
                 return;
-        advance_ready(r, &r->waits[WAIT_ROUTER], router_catalog(r->router)->index);
+        reads_advance_ready(r, &r->waits[WAIT_ROUTER], router_catalog(r->router)->index);
         if (r->waits[WAIT_EVERYWHERE].count > 0)
-                advance_ready(r, &r->waits[WAIT_EVERYWHERE], router_applied_index(r->router));
+                reads_advance_ready(r, &r->waits[WAIT_EVERYWHERE], router_applied_index(r->router));
         advance_all(r, WAIT_SURVEY);
 }
 
@@ -319,7 +313,7 @@ static uint64_t lowered_index(const read_request *q, const reads_horizon *h) {
 }
 
 void reads_lower(reads *r, const reads_horizon *h) {
-        const bool is_final = is_stalled(r, h->database);
+        const bool is_final = read_is_stalled(r, h->database);
         wait_applied lowered;
         wait_applied_init(&lowered);
         for (wait_applied *list = &r->waits[WAIT_DATABASE]; list <= &r->waits[WAIT_SURVEY]; list++) {
@@ -335,7 +329,7 @@ void reads_lower(reads *r, const reads_horizon *h) {
                         wait_applied_add(&lowered, &q->wait, 0, q->wait.deadline_us);
                 }
         }
-        advance_ready(r, &lowered, UINT64_MAX);
+        reads_advance_ready(r, &lowered, UINT64_MAX);
         reads_set_deadlines(r);
 }
 
@@ -373,8 +367,10 @@ static void refuse_late(reads *r, read_request *q, read_wait what) {
         char text[200];
         const database *d = what >= WAIT_DATABASE ? registry_running(r->registry, q->database) : NULL;
         const uint64_t running = d != NULL ? applier_running_index(d->applier) : 0;
+        const bool is_in_lane = what >= WAIT_LANE && what <= WAIT_LAST_LANE;
         const char *goal = what == WAIT_GATE       ? "this node knows what is committed"
                            : what == WAIT_DATABASE ? registry_waits_for(&q->use)
+                           : is_in_lane            ? "the mirrors before this one are served"
                                                    : "this node has applied what the read asks for";
         const int size = what == WAIT_SURVEY
                                  ? snprintf(text, sizeof text, "this node is still catching up with the database whose "

@@ -158,6 +158,7 @@ void read_run(reads *r, read_request *q) {
         const bool waits = read_pool_submit(r->pool, &q->job);
         q->in_pool = true;
         r->running++;
+        read_mirror_runs(r, q);
         r->stats.started++;
         if (waits && !r->tending) {
                 r->tending = true;
@@ -199,6 +200,8 @@ static void begin(reads *r, read_request *q, const read_ask *ask, const Rq__Requ
         const database *d = query->interactive != NULL ? registry_running(r->registry, q->database) : NULL;
         if (d != NULL)
                 transactions_note_arrival(d->transactions, query);
+        if (request_export_content(query) == RQ__EXPORT__CONTENT_PAGES)
+                read_note_mirror(q);
         q->job.credit = query->credit_bytes > 0 ? query->credit_bytes : FIRST_CREDIT_BYTES;
         q->index = ask->index > query->min_index ? ask->index : query->min_index;
         q->ordered = ask->ordered;
@@ -294,6 +297,7 @@ void reads_credit(reads *r, request *req, uint64_t bytes) {
 static void leave_pool(reads *r, read_request *q) {
         q->in_pool = false;
         r->running--;
+        read_mirror_has_run(r, q);
 }
 
 void reads_cancel(reads *r, request *req) {
@@ -324,6 +328,7 @@ static void on_events(void *arg) {
                 const bool continues = q->archive != NULL && e->kind == READ_LAST && q->base.gateway != NULL;
                 if (q->base.gateway != NULL && !continues)
                         read_send_event(r, q, e);
+                read_share_response(r, q, e);
                 if (continues) {
                         leave_pool(r, q);
                         read_continue_archive(r, q, NULL, q->job.archive->is_damaged);
@@ -355,6 +360,8 @@ rq_err reads_new(rq_loop *loop, router *databases, uint32_t threads_max, reads *
         if (e >= 0)
                 e = rq_task_init(&r->turn_end, loop, on_turn_end, r);
         if (e >= 0)
+                e = rq_task_init(&r->mirrors.admit, loop, reads_admit_mirrors, r);
+        if (e >= 0)
                 e = rq_background_new(loop, "rq-decoder", &r->decoder);
         if (e >= 0)
                 e = read_pool_new(read_job_run, threads_max, &r->wake, &r->pool);
@@ -365,6 +372,7 @@ rq_err reads_new(rq_loop *loop, router *databases, uint32_t threads_max, reads *
 }
 
 void reads_tick(reads *r) {
+        reads_wake_mirrors(r);
         if (!r->tending && r->pool != NULL)
                 (void) read_pool_tend(r->pool);
 }
@@ -412,6 +420,7 @@ reads *reads_free(reads *r) {
         rq_timer_done(&r->deadlines);
         rq_timer_done(&r->tend);
         rq_task_done(&r->turn_end);
+        rq_task_done(&r->mirrors.admit);
         if (r->wake.fd >= 0)
                 rq_wake_done(&r->wake);
         free(r);

@@ -33,6 +33,8 @@ void reads_cancel(reads *r, request *req);
 
 /* The router, or any database, has moved on. Continues the reads that wait for the catalog or for all databases. */
 void reads_routed(reads *r);
+/* This database has applied something. Its mirrors continue at the next reads_routed(). */
+void reads_applied(reads *r, uint64_t number);
 
 /* For horizon.h. Reads are numbered as they arrive, starting from a random number. */
 uint64_t reads_last_number(const reads *r);
@@ -76,7 +78,8 @@ void reads_refuse(reads *r, const char *why);
 /* Interrupts the running reads of all databases, and waits for them. */
 void reads_end_running(reads *r);
 
-/* To be called about each second: looks after the threads of the pool. */
+/* To be called about each second: looks after the threads of the pool, and after mirrors whose database was dropped,
+ * replaced or damaged. */
 void reads_tick(reads *r);
 
 /* Refuses the reads that wait, and those that come from now on. Reads that run go on. */

@@ -165,7 +165,7 @@ static rq_err move_frames(checkpoint *c) {
         if (r < 0)
                 return r;
         image_set_begin(s->images);
-        r = wal_copy(&s->files, &newest, s->images, &pace);
+        r = wal_copy(&s->files, &newest, c->task.intent.position.index, s->images, &pace);
         if (r < 0)
                 return judge(c, r);
         r = sync_file(c, s->files.database_fd);

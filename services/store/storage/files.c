@@ -17,8 +17,8 @@
 #include "disk/files_io.h"
 #include "disk/free_room.h"
 #include "disk/image.h"
-#include "disk/page_notes.h"
 #include "disk/page_scan.h"
+#include "disk/page_table.h"
 #include "disk/recover.h"
 #include "disk/runtime_record.h"
 #include "disk/swap.h"
@@ -55,7 +55,7 @@ struct files {
         history *history;
         compressor *compressor;
         image_set *images;
-        page_notes *page_notes;
+        page_table *page_table;
         checkpoint *checkpoint;
         sqlite3 *writer;
         uint32_t writer_cache_pages;
@@ -207,6 +207,8 @@ static rq_err open_parts(files *f, const files_options *options, int folder_fd, 
         f->live = recovery_files(&f->found, f->io, &f->damage);
         r = vfs_new(f->io, folder_fd, &f->live, &f->vfs);
         if (r == RQ_OK)
+                r = page_table_new(f->found.sums, &f->page_table);
+        if (r == RQ_OK)
                 r = open_checkpoint(f, options, folder_fd);
         if (r == RQ_OK)
                 r = open_database(f);
@@ -245,9 +247,6 @@ rq_err files_open_with(const files_options *options, int folder_fd, const char *
                 f->database_path = NULL;
                 return RQ_ENOMEM;
         }
-        r = page_notes_new(&f->page_notes);
-        if (r < 0)
-                return r;
         rq_buf_done(ret_problem);
         open_record(f, run_dir_fd, options->boot_id);
         r = open_parts(f, options, folder_fd, folder_path, ret_problem);
@@ -316,7 +315,7 @@ files *files_free(files *f) {
         vfs_free(f->vfs);
         recovery_done(&f->found);
         runtime_record_free(f->record);
-        (void) page_notes_free(f->page_notes);
+        (void) page_table_free(f->page_table);
         free(f->database_path);
         free(f);
         return NULL;
@@ -441,7 +440,6 @@ void files_committed(files *f, const store_state *state) {
         const uint64_t frames = at.frames - (continues ? f->named.frames : 0);
         (void) atomic_fetch_add(&f->written_bytes, frames * at.page_size);
         history_committed(f->history, state, &at);
-        page_notes_add(f->page_notes, state->index, vfs_wal_index(f->vfs), &at);
         if (!f->held) {
                 publish(f, state, &at);
                 return;
@@ -542,7 +540,7 @@ int files_folder_fd(const files *f) { return f->folder_fd; }
 image_set *files_images(files *f) { return f->images; }
 history *files_history(const files *f) { return f->history; }
 compressor *files_compressor(const files *f) { return f->compressor; }
-page_notes *files_page_notes(files *f) { return f->page_notes; }
+page_table *files_page_table(const files *f) { return f->page_table; }
 void files_checkpoint_soon(files *f) { checkpoint_soon(f->checkpoint); }
 
 uint64_t files_wal_disk_bytes(const files *f) {

@@ -223,9 +223,9 @@ void files_forget(files *f, const store_state *state);
 /* checkpoint_drop_pages(). Writer. */
 bool files_drop_intent_pages(files *f);
 
-/* Which pages the last commits have changed (page_notes.h). Any thread. */
-struct page_notes;
-struct page_notes *files_page_notes(files *f);
+/* For mirrors (page_table.h). Any thread. */
+struct page_table;
+struct page_table *files_page_table(const files *f);
 
 /* An image of what a reader sees. It outlives the reader's transaction, which must be open during
  * the call, on this thread. index: what the transaction sees.

@@ -8,6 +8,7 @@ import http.server
 import itertools
 import json
 import os
+import pathlib
 import random
 import re
 import resource
@@ -29,6 +30,7 @@ from cluster_nodes import ask, execute, led, wait_for
 from conda_programs import find_program
 
 LONG = 60.0
+UPDATE, CHUNK, WHOLE, SUMS = range(4)      # common/database/mirror_protocol.h
 ACCOUNTS, SUM = 2000, 2000 * 100
 # Reads the whole file again and again. Each transfer moves money, so that the sum stays in every state that there was.
 READER = """
@@ -379,8 +381,22 @@ def every_change_of_auto_vacuum(c):
         c.check("malformed" not in log.read(), "the mirror has failed")
 
 
+def scribble_on_free_pages(node, value):
+    """As if a stopped node had wiped them at another time. It then takes their checksums from the file."""
+    for path in pathlib.Path(node.work_dir).glob("data/store/**/db.sqlite"):
+        with open(path, "r+b") as f:
+            trunk, = struct.unpack_from(">I", f.read(100), 32)
+            if trunk:
+                f.seek((trunk - 1) * 4096 + 8)
+                leaf, = struct.unpack(">I", f.read(4))
+                f.seek((leaf - 1) * 4096)
+                f.write(bytes([value]) * 4096)
+                path.with_name("sums").unlink()
+
+
 def behind_a_load_balancer(c):
-    """Each request goes to the next node. The mirror says so, and stays current without comparing the whole file again."""
+    """Each request goes to the next node. The mirror stays current without a comparison. Once the nodes' free pages differ, it
+    stays with one of them, and says why."""
     nodes = list(c.started(3))
     file, rng = accounts(c, led(nodes)), random.Random(4)
     turn, comparisons = itertools.cycle(nodes), []
@@ -388,7 +404,7 @@ def behind_a_load_balancer(c):
     class Balancer(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
             asked = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            if asked[:4] != b"rqPF":
+            if asked[4] == SUMS:
                 comparisons.append(asked)
             client = next(turn).client(LONG)
             response = client.request("POST", self.path, asked)
@@ -410,7 +426,21 @@ def behind_a_load_balancer(c):
         for _ in range(8):
             c.rqctl("mirror", "wait", file, str(transfer(nodes[0], None, rng)), "-t", "%ds" % LONG)
         wait_equal(c, nodes[0], file)
-        c.check(len(comparisons) <= 4, "%d comparisons of the whole file" % len(comparisons))
+        c.check(not comparisons, "%d comparisons of equal nodes" % len(comparisons))
+        execute(nodes[0], "CREATE TABLE gone AS SELECT randomblob(20000)", "DROP TABLE gone")
+        for number, node in enumerate(nodes):
+            c.check(node.stop() == 0, "%s doesn't stop cleanly" % node.node_id)
+            scribble_on_free_pages(node, number)
+            node.start()
+            node.wait_ready(LONG)
+        led(nodes)
+        for _ in range(8):
+            c.rqctl("mirror", "wait", file, str(transfer(nodes[0], None, rng)), "-t", "%ds" % LONG)
+        del comparisons[:]
+        for _ in range(8):
+            c.rqctl("mirror", "wait", file, str(transfer(nodes[0], None, rng)), "-t", "%ds" % LONG)
+        wait_equal(c, nodes[0], file)
+        c.check(not comparisons, "%d more comparisons" % len(comparisons))
         with open(file + ".log") as log:
             c.check(log.read().count("is a load balancer") == 1, "it doesn't warn once")
     finally:
@@ -461,6 +491,10 @@ def a_disk_that_takes_no_more(c):
     db.close()
 
 
+def zstd(data):
+    return subprocess.run(["zstd", "-c"], input=data, capture_output=True, check=True).stdout
+
+
 def answers_that_are_none(c):
     """Whoever answers: the file stays as it was."""
     node = c.node("n1")
@@ -470,15 +504,22 @@ def answers_that_are_none(c):
     head = lambda index: b"rqPA" + struct.pack("<IQ", 4096, index) + uuid + bytes(16)
     with open(file + "-rq") as f:
         uuid = bytes.fromhex(f.read().split()[4].replace("-", ""))
-    compare = head(0) + struct.pack("<II", 0, 0)    # as each node says to who hasn't followed it
-    answers = [rng.randbytes(500), b"", head(7), head(7) + struct.pack("<II", 0, 0), head(7) + struct.pack("<II", 1, 5) + bytes(4096) + struct.pack("<II", 0, 1),
+    answers = [rng.randbytes(500), b"", head(0) + bytes(8), head(7), head(7) + struct.pack("<II", 0, 0), head(7) + struct.pack("<II", 1, 5) + bytes(4096) + struct.pack("<II", 0, 1),
                head(7) + struct.pack("<II", 9, 0x98f94189) + bytes(4096) + struct.pack("<II", 0, 9), head(7) + rng.randbytes(9000)]
+
+    new = lambda pages, rest: zstd(b"rqMR" + struct.pack("<IQ", 4096, 7) + uuid + struct.pack("<QQII", 1, 12345, pages, 1) + rest)
+    page, end = lambda number, form=0: struct.pack("<IB", number, form) + rng.randbytes(4096), lambda following=0: struct.pack("<II", 0, following)
+    answers = [(answer, False) for answer in answers] + [(answer, True) for answer in (
+        rng.randbytes(500), b"", zstd(b"rqMR"), new(9, b""), new(9, end()), new(9, end(1)), new(9, page(2) + end()), new(9, page(10) + end()),
+        new(9, page(3) + page(2) + end()), new(9, page(2, 7) + end()), new(9, end() + b"more"), new(9, page(2))[:-9])]
 
     class Answer(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
             asked = self.rfile.read(int(self.headers["Content-Length"]))
-            body = compare if asked[:4] == b"rqPF" else answers[0]
-            self.send_response(200)
+            body, is_new = answers[0]
+            if is_new and asked[4] == SUMS:
+                body = new(9, rng.randbytes(9 * 8))
+            self.send_response(200 if is_new or asked[:4] != b"rqMQ" else 400)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)
@@ -493,7 +534,7 @@ def answers_that_are_none(c):
         while answers:
             done = subprocess.run(c.command("-H", "http://127.0.0.1:%d" % server.server_port, "mirror", "--once", file), capture_output=True, text=True, timeout=LONG, check=False)
             with open(file, "rb") as f:
-                c.check(done.returncode == 1 and done.stderr.startswith("Error: ") and f.read() == before, "answer %r: %s" % (answers[0][:60], done))
+                c.check(done.returncode == 1 and done.stderr.startswith("Error: ") and f.read() == before, "answer %r: %s" % (answers[0][0][:60], done))
             answers.pop(0)
     finally:
         server.shutdown()
@@ -551,8 +592,7 @@ def an_idle_mirror_waits(c):
             transfer(node, None, rng)
             time.sleep(0.03)
         count, seconds = requests() - before, time.monotonic() - begin
-        # A wait lasts 2 s and takes two requests, so a slow machine raises the bound.
-        c.check(before > 0 and count <= 5 + 2 * seconds, "%d requests to %s in %.1f idle seconds" % (count, server.node_id, seconds))
+        c.check(before > 0 and count <= 2 + seconds / 50, "%d requests to %s in %.1f idle seconds" % (count, server.node_id, seconds))
         write_and_wait(file + server.node_id)
         mirror.kill()
 

@@ -115,18 +115,23 @@ static void test_state_with_sums_golden(void **state) {
         rq_buf bytes = {0};
         size_t offset;
         (void) state;
-        in.sums = (sums_state) { .id = 0x1122334455667789, .count = 2, .recent = { { 7, 0xabcdef01 }, { 1, 0 } } };
+        in.sums = (sums_state) { .id = 0x1122334455667789, .count = 2,
+                                 .recent = { { 7, { 0xabcdef01, 4711, 0x0102030405060708 } }, { 1, {0} } } };
         assert_int_equal(state_file_encode(&in, &bytes), RQ_OK);
         check_golden("state-sums-v1.bin", bytes.data, bytes.size);
         assert_int_equal(state_file_decode(rq_buf_bytes(&bytes), &out, &offset), RQ_OK);
         assert_state_equal(&in, &out);
         assert_int_equal(out.sums.id, in.sums.id);
         assert_int_equal(out.sums.count, 2);
-        assert_memory_equal(out.sums.recent, in.sums.recent, sizeof in.sums.recent);
+        for (size_t i = 0; i < 2; i++) {
+                const page_mark a = in.sums.recent[i].mark, b = out.sums.recent[i].mark;
+                assert_int_equal(out.sums.recent[i].page, in.sums.recent[i].page);
+                assert_true(a.sum == b.sum && a.index == b.index && a.hash == b.hash);
+        }
         rq_buf_done(&bytes);
 }
 
-/* Page n of 30 is filled with the byte n. */
+/* Page n of 30 is filled with the byte n, and was changed at index 100 + n. */
 static void test_sums_golden(void **state) {
         enum { PAGES = 30, PAGE = 512 };
         const sums_state empty = { .id = 0x1122334455667789 };
@@ -137,9 +142,10 @@ static void test_sums_golden(void **state) {
         const int fd = openat(p->folder_fd, SUMS_FILE_NAME, O_CREAT | O_RDWR, 0600);
         assert_int_equal(page_sums_open(&files_io_kernel, p->folder_fd, O_RDWR, &empty, 0, &sums), RQ_OK);
         page_sums_lock(sums);
-        for (uint32_t page = 1; page <= PAGES; page++)
-                assert_int_equal(page_sums_set(sums, page, page_crc_of(page, memset(bytes, (int) page, PAGE), PAGE)),
-                                 RQ_OK);
+        for (uint32_t page = 1; page <= PAGES; page++) {
+                memset(bytes, (int) page, PAGE);
+                assert_int_equal(page_sums_set(sums, page, page_mark_of(page, bytes, PAGE, 100 + page)), RQ_OK);
+        }
         assert_int_equal(page_sums_completed(sums, 1, PAGES, true), RQ_OK);
         page_sums_unlock(sums);
         (void) page_sums_free(sums);

@@ -55,7 +55,7 @@ static void write_frames(bench *b, const frame *frames, uint32_t count) {
 static rq_err copy(bench *b, uint32_t from, uint32_t to) {
         RQ_CLEANUP(wal_newest_done) wal_newest newest = {0};
         const rq_err r = wal_newest_find(b->files.frames, from, to, &newest);
-        return r < 0 ? r : wal_copy(&b->files, &newest, NULL, NULL);
+        return r < 0 ? r : wal_copy(&b->files, &newest, to, NULL, NULL);
 }
 
 static void expect(const bench *b, const char *fills) {
