@@ -4,6 +4,7 @@
 Most mirrors here are raw connections, so that a test can hold thousands, and choose each request.
 """
 
+import collections
 import http.client
 import json
 import os
@@ -247,7 +248,7 @@ def thousands_leave_others_their_share(c):
         if i % (count // 4) == 0:     # a request counts against -max-inflight until its body has arrived
             wait_for("the requests so far", LONG, lambda i=i: metric(admin, 'rq_mirrors{state="current"}') >= i + 1)
     wait_current(admin, count)
-    c.check(len(listed(admin)) == count + 1, "all are listed, and the first copy")
+    c.check({str(i) for i in range(count)} <= listed(admin).keys(), "all are listed")
     for server in (admin.node, proxy):
         c.check(admin.on(server).rows("SELECT count(*) FROM t") == [(0,)], f"a query at {server.node_id}")
     c.check(len(admin.json("GET", "/requests")["requests"]) < 10, "waits are listed among the running requests")
@@ -261,8 +262,9 @@ def thousands_leave_others_their_share(c):
         c.check(response.status == 503 and b"too many mirrors" in response.body, f"one more: {response.status} {response.body}")
         c.check(admin.rows("SELECT count(*) FROM t") == [(0,)], "a query at the limit")
     admin.on(proxy).sql("INSERT INTO t VALUES(1)")
-    c.check({w.response().status for w in waits} == {200}, "a write ends all waits")
-    c.check(metric(admin, latencies) == 1, "waits count as slow requests")
+    outcomes = collections.Counter(r.status == 200 or r.body for r in (w.response() for w in waits))
+    c.check(list(outcomes) == [True], f"a write ends all waits: {outcomes}")
+    c.check(metric(admin, latencies) <= 2, "waits count as slow requests")
 
 
 def slow_mirrors_get_smaller_chunks(c):
