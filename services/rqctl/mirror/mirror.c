@@ -170,6 +170,7 @@ static void keep(mirror *m) {
         outage o = {0};
         bool has_told = false, was_foreign = false;
         for (unsigned waits_left = 0; !http_cancelled;) {
+                const uint64_t began_us = rq_clock_mono_us();
                 const mirror_result r = update(m, waits_left > 0, &was_foreign);
                 if (r != MIRROR_DONE && r != MIRROR_NO_NEWS) {
                         waits_left = 0;
@@ -179,7 +180,7 @@ static void keep(mirror *m) {
                 }
                 if (r == MIRROR_NO_NEWS) {
                         waits_left -= waits_left > 0;
-                        pause_until(m, rq_clock_mono_us() + retry_us(r, 0), false); /* the node may be draining */
+                        pause_until(m, began_us + retry_us(r, 0), false); /* a stopping node ends waits at once */
                         continue;
                 }
                 if (RQ_TAKE(was_foreign, false))

@@ -1,11 +1,13 @@
 /* How far a mirror's file is, for whoever reads from it. */
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <time.h>
 
 #include "base/clock.h"
 #include "mirror/mirror_state.h"
+#include "mirror/progress_file.h"
 #include "mirror/tasks.h"
 #include "task/control.h"
 
@@ -14,7 +16,16 @@ enum { LOOK_MS = 2, PATIENCE_MS = 30 * 1000 };
 static bool read_state(control *c, const char *path, mirror_state *state, bool *ret_current) {
         if (mirror_state_read(path, state, ret_current))
                 return true;
-        session_error(&c->s, "%s: not a file created by rqctl mirror", path);
+        char name[PATH_MAX + 1];
+        progress p;
+        (void) snprintf(name, sizeof name, "%s" PROGRESS_FILE_SUFFIX, path);
+        if (progress_file_read(name, &p) && p.pass.since == 0)
+                session_error(&c->s, "%s: the first copy is incomplete: %.1f MB have arrived", path,
+                              (double) (p.pass.next - 1) * p.page_size / 1e6);
+        else if (mirror_state_is_kept(path))
+                session_error(&c->s, "%s: the first copy is incomplete", path);
+        else
+                session_error(&c->s, "%s: not a file created by rqctl mirror", path);
         return false;
 }
 

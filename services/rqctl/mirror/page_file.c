@@ -32,9 +32,10 @@ static bool fail(page_file *f, const char *why) {
 
 static bool fail_by_sqlite(page_file *f) {
         const int code = sqlite3_errcode(f->db) & 0xff;
-        return fail(f, code == SQLITE_BUSY     ? "another program writes to it"
-                       : code == SQLITE_NOTADB ? "it is no SQLite file: delete it, and it is made anew"
-                                               : sqlite3_errmsg(f->db));
+        return fail(f, code == SQLITE_BUSY      ? "another program writes to it"
+                       : code == SQLITE_NOTADB  ? "it is no SQLite file: delete it, and it is recreated"
+                       : code == SQLITE_CORRUPT ? "it is damaged: delete it, and it is recreated"
+                                                : sqlite3_errmsg(f->db));
 }
 
 static bool run(page_file *f, const char *sql) {

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define PROGRESS_FILE_SUFFIX "-rq-progress"
+
 /* A pass asks for all pages that have changed after an index, in ascending order, and may take many requests. */
 typedef struct pass_position {
         uint64_t since; /* 0: all pages. UINT64_MAX: none, which leads to a comparison */

@@ -19,8 +19,7 @@
 
 enum { MEMORY_BYTES = 2 * 1024 * 1024, PROBLEM_BYTES = 512 };
 
-#define PAGES_SUFFIX    "-rq-pages"
-#define PROGRESS_SUFFIX "-rq-progress"
+#define PAGES_SUFFIX "-rq-pages"
 
 struct staging {
         const char *path;
@@ -198,7 +197,7 @@ bool staging_save(staging *s, const pass_position *pass) {
                 return true;
         if (!write_recent(s))
                 return false;
-        if (fdatasync(s->fd) < 0 || !progress_file_write(name_of(s, PROGRESS_SUFFIX, name),
+        if (fdatasync(s->fd) < 0 || !progress_file_write(name_of(s, PROGRESS_FILE_SUFFIX, name),
                                                          &(progress) { s->page_size, s->file_digest, *pass }))
                 return fail_by_errno(s);
         s->has_durable_names = s->has_durable_names || sync_directory(s);
@@ -207,7 +206,7 @@ bool staging_save(staging *s, const pass_position *pass) {
 
 static void delete_files(staging *s) {
         char name[PATH_MAX + 1];
-        (void) unlink(name_of(s, PROGRESS_SUFFIX, name));
+        (void) unlink(name_of(s, PROGRESS_FILE_SUFFIX, name));
         (void) unlink(name_of(s, PAGES_SUFFIX, name));
         rq_closep(&s->fd);
         s->has_durable_names = false;
@@ -251,7 +250,7 @@ static bool hash_staged(staging *s) {
 static void resume(staging *s, pass_position *pass) {
         char name[PATH_MAX + 1];
         progress p;
-        if (progress_file_read(name_of(s, PROGRESS_SUFFIX, name), &p) && p.file_digest == s->file_digest &&
+        if (progress_file_read(name_of(s, PROGRESS_FILE_SUFFIX, name), &p) && p.file_digest == s->file_digest &&
             (s->page_size == 0 || s->page_size == p.page_size))
                 s->fd = open(name_of(s, PAGES_SUFFIX, name), O_RDWR | O_CLOEXEC);
         if (s->fd >= 0) {

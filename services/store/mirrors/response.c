@@ -8,6 +8,7 @@
 #include "history/past.h"
 
 enum {
+        UPDATE_BYTES      = 96 * 1024,        /* a whole fleet may get this at once */
         UPDATE_PAGE_BYTES = 1024 * 1024,      /* of pages, before compression */
         CHUNK_PAGE_BYTES  = 16 * 1024 * 1024,
         ROUGH_DELTA_PAGES = 64,
@@ -183,12 +184,17 @@ static rq_err put_page(response *r, uint32_t number) {
                        ?: put(r, is_delta ? r->delta : r->page, r->job->head.page_size, ZSTD_e_continue);
 }
 
+/* zstd emits whole blocks, so a response may exceed this by 128 KiB. */
+static size_t byte_limit(const mirror_request *q) {
+        if (q->kind != MIRROR_CHUNK)
+                return q->kind == MIRROR_UPDATE ? UPDATE_BYTES : SIZE_MAX;
+        return q->size < MIRROR_CHUNK_MIN ? MIRROR_CHUNK_MIN : q->size < MIRROR_CHUNK_MAX ? q->size : MIRROR_CHUNK_MAX;
+}
+
 static rq_err put_pages(response *r) {
         const mirror_request *q = r->request;
         const uint32_t *numbers = (const uint32_t *) (const void *) r->selected.data, size = r->job->head.page_size;
-        const size_t limit = q->kind != MIRROR_CHUNK || q->size > MIRROR_CHUNK_MAX ? MIRROR_CHUNK_MAX
-                             : q->size < MIRROR_CHUNK_MIN                          ? MIRROR_CHUNK_MIN
-                                                                                   : q->size;
+        const size_t limit = byte_limit(q);
         uint8_t end[MIRROR_END_BYTES] = {0};
         r->page = malloc(size);
         r->delta = malloc(size);

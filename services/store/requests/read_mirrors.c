@@ -7,6 +7,8 @@
 #include "mirrors/responses.h"
 #include "registry/closed_pages.h"
 
+enum { SHARED_BYTES_MAX = 4 * 1024 * 1024 }; /* copies of one response, which queue for the gateway at once */
+
 static const struct { uint32_t jobs, jobs_per_database; } lane_limits[MIRROR_LANES] = {
         [LANE_UPDATE] = { MIRROR_UPDATES_MAX, MIRROR_UPDATES_MAX / 2 },
         [LANE_CHUNK]  = { MIRROR_CHUNKS_MAX, MIRROR_CHUNKS_MAX / 2 },
@@ -181,7 +183,9 @@ void read_share_response(reads *r, const read_request *q, read_event *e) {
                 return;
         wait_applied *queue = queue_of(r, q->mirror.lane);
         const rq_bytes body = request_mirror_body(q->job.query);
-        for (rq_list *node = queue->by_index.next, *next; node != &queue->by_index; node = next) {
+        size_t bytes = 0;
+        for (rq_list *node = queue->by_index.next, *next; node != &queue->by_index && bytes < SHARED_BYTES_MAX;
+             node = next) {
                 read_request *other = of_node(node);
                 next = node->next;
                 if (other->database != q->database || other->mirror.needed_index > e->index ||
@@ -190,6 +194,7 @@ void read_share_response(reads *r, const read_request *q, read_event *e) {
                         continue;
                 wait_applied_remove(queue, &other->wait);
                 read_send_event(r, other, e);
+                bytes += e->size;
                 r->stats.started++;
                 read_free(r, other);
         }

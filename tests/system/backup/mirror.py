@@ -611,6 +611,42 @@ def an_idle_mirror_waits(c):
             c.check(waiting.result().status == status, "%s ends the wait: %d" % (action, waiting.result().status))
 
 
+def starts_from_what_is_there(c):
+    """A backup, a file with a rotten page, and a file that is deleted under the running mirror."""
+    node = c.node("n1")
+    node.wait_ready()
+    file = accounts(c, node)
+    c.rqctl("backup", file, node=node)
+    execute(node, "UPDATE account SET money = money + 1 WHERE id = 1", "UPDATE account SET money = money - 1 WHERE id = 2")
+    told = json.loads(c.rqctl("mirror", "--once", "--json", "--replace", file, node=node))
+    c.check(0 < told["changed"] <= 4 < told["pages"], "a backup as the first copy: %s" % told)
+    with open(file, "r+b") as f:
+        f.seek(10 * 4096 + 2000)
+        f.write(b"rot")
+    told = json.loads(c.rqctl("mirror", "--once", "--json", file, node=node))
+    c.check(told["changed"] == 1, "a rotten page: %s" % told)
+    c.follow(node, file)
+    wait_equal(c, node, file)
+    os.unlink(file)
+    wait_for("a new file", LONG, lambda: os.path.exists(file))
+    wait_equal(c, node, file)
+    for option, value in (("--interval", "soon"), ("--heartbeat", "500ms"), ("--heartbeat", "2h"), ("--name", "x" * 101)):
+        c.check(option in c.rqctl("mirror", option, value, file, node=node, code=2), "%s %s" % (option, value))
+
+
+def dropped_tables(c):
+    """The mirror's own connection must not remember the schema's old pages."""
+    node = c.node("n1")
+    node.wait_ready()
+    file = accounts(c, node)
+    c.follow(node, file)
+    for sql in ["CREATE TABLE t%d(a)" % n for n in range(3)] + ["DROP TABLE t%d" % n for n in range(3)] + ["VACUUM"]:
+        execute(node, sql)
+        wait_equal(c, node, file)
+    with open(file + ".log") as log:
+        c.check(len(log.readlines()) == 1, "the mirror has failed")
+
+
 def who_may(c):
     """The whole database is what backup allows."""
     users = os.path.join(c.args.dir or "/tmp", "rq-mirror-users-%d.json" % os.getpid())
@@ -669,7 +705,8 @@ def functions_that_wait(c):
                 pass
 
 
-TESTS = [functions_that_wait, once, readers_see_only_states_that_there_were, other_readers, killed_at_any_moment, what_others_write_is_put_right, a_load_under_an_open_connection, files_that_shrink_by_themselves, every_change_of_auto_vacuum, behind_a_load_balancer, a_disk_that_takes_no_more, answers_that_are_none, beyond_the_locks, any_node_may_go, an_idle_mirror_waits, who_may]
+TESTS = [functions_that_wait, once, starts_from_what_is_there, dropped_tables,
+         readers_see_only_states_that_there_were, other_readers, killed_at_any_moment, what_others_write_is_put_right, a_load_under_an_open_connection, files_that_shrink_by_themselves, every_change_of_auto_vacuum, behind_a_load_balancer, a_disk_that_takes_no_more, answers_that_are_none, beyond_the_locks, any_node_may_go, an_idle_mirror_waits, who_may]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
