@@ -535,6 +535,7 @@ void upstream_pool_close_idle(upstream_pool *pool, uint64_t before_us) {
                 upstream *oldest = RQ_LIST_ENTRY(pool->idle.next, upstream, entry);
                 if (rq_clock_mono_us() - oldest->listed_us < SURPLUS_US)
                         break;
+                unlist(oldest);
                 destroy(oldest);
         }
         serve_soon(pool);

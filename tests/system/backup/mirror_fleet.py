@@ -232,8 +232,6 @@ def the_proxy_moves_a_wait(c):
 
 def thousands_leave_others_their_share(c):
     count = c.args.mirrors
-    hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     admin = started(c, flags=["-max-inflight", str(count // 2)])
     admin.sql("CREATE TABLE t(x)")
     device = admin.member("device", grant("select,backup"))
@@ -265,6 +263,21 @@ def thousands_leave_others_their_share(c):
     outcomes = collections.Counter(r.status == 200 or r.body for r in (w.response() for w in waits))
     c.check(list(outcomes) == [True], f"a write ends all waits: {outcomes}")
     c.check(metric(admin, latencies) <= 2, "waits count as slow requests")
+    wait_for("the proxy to close its surplus connections", LONG, lambda: metric(admin, "rq_http_connections") < 550)
+    c.check(admin.on(proxy).rows("SELECT count(*) FROM t") == [(1,)], "a query through the proxy afterwards")
+
+
+def a_large_write_reaches_a_fleet(c):
+    """Its copies are more than the link between the store and the gateway can queue."""
+    admin = started(c, enable=False)
+    admin.sql("CREATE TABLE t(x)")
+    copy = Copy(admin)
+    waits = [copy.wait(admin, str(i)) for i in range(c.args.mirrors)]
+    wait_current(admin, c.args.mirrors)
+    admin.sql("INSERT INTO t VALUES(randomblob(900000))")
+    outcomes = collections.Counter((r.status, len(r.body) < 500_000) for r in (w.response() for w in waits))
+    c.check(list(outcomes) == [(200, True)], f"each gets the beginning of the update: {outcomes}")
+    c.check("Lost the connection" not in admin.node.log(), "the link between the store and the gateway broke")
 
 
 def slow_mirrors_get_smaller_chunks(c):
@@ -287,9 +300,10 @@ def slow_mirrors_get_smaller_chunks(c):
 
 
 TESTS = [the_operator_sees_the_fleet, an_owner_sees_only_its_own, lost_access_ends_a_wait, a_node_without_a_leader_ends_waits,
-         the_proxy_moves_a_wait, thousands_leave_others_their_share, slow_mirrors_get_smaller_chunks]
+         the_proxy_moves_a_wait, thousands_leave_others_their_share, a_large_write_reaches_a_fleet, slow_mirrors_get_smaller_chunks]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
     parser.add_argument("--mirrors", type=int, default=1000)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     sys.exit(cases.main(TESTS, cases.Case, parser.parse_args()))
