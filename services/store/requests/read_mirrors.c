@@ -7,7 +7,7 @@
 #include "mirrors/responses.h"
 #include "registry/closed_pages.h"
 
-enum { SHARED_BYTES_MAX = 4 * 1024 * 1024 }; /* copies of one response, which queue for the gateway at once */
+enum { SHARED_BYTES_MAX = 4 * 1024 * 1024 }; /* in the gateway's link. Further mirrors share a later job's response */
 
 static const struct { uint32_t jobs, jobs_per_database; } lane_limits[MIRROR_LANES] = {
         [LANE_UPDATE] = { MIRROR_UPDATES_MAX, MIRROR_UPDATES_MAX / 2 },
@@ -183,18 +183,16 @@ void read_share_response(reads *r, const read_request *q, read_event *e) {
                 return;
         wait_applied *queue = queue_of(r, q->mirror.lane);
         const rq_bytes body = request_mirror_body(q->job.query);
-        size_t bytes = 0;
-        for (rq_list *node = queue->by_index.next, *next; node != &queue->by_index && bytes < SHARED_BYTES_MAX;
-             node = next) {
+        for (rq_list *node = queue->by_index.next, *next; node != &queue->by_index; node = next) {
                 read_request *other = of_node(node);
                 next = node->next;
                 if (other->database != q->database || other->mirror.needed_index > e->index ||
+                    ipc_link_queued_bytes(other->base.gateway->link) >= SHARED_BYTES_MAX ||
                     !rq_bytes_equal(request_mirror_body(other->job.query), body) ||
                     read_has_stale_rights(r, other->job.query))
                         continue;
                 wait_applied_remove(queue, &other->wait);
                 read_send_event(r, other, e);
-                bytes += e->size;
                 r->stats.started++;
                 read_free(r, other);
         }
