@@ -43,6 +43,8 @@ FULL_TEST_PACKAGES+=(mmdebstrap systemd-container dpkg-dev lintian rpm rpmlint)
 FULL_TEST_PACKAGES+=(libhttp-parser-dev libyajl-dev)
 # For disks that lose power.
 FULL_TEST_PACKAGES+=(libfuse3-dev e2fsprogs)
+# For a mirror with a wrong clock.
+FULL_TEST_PACKAGES+=(libfaketime)
 # For the web console.
 FULL_TEST_PACKAGES+=(chromium chromium-driver)
 # For the container image, and the chart on a real Kubernetes.

@@ -16,9 +16,11 @@ import itertools
 import os
 import socket
 import subprocess
+import sys
 import tempfile
 import threading
 import time
+import types
 
 from rqnode import HOST, free_port
 
@@ -39,12 +41,20 @@ def _library():
 
 class SlowLink:
     """round_trip_ms and bytes_per_s (0: unlimited; shared by all connections and both directions) may be changed at any time.
-    `carried` counts the bytes of both directions, without TCP and IP headers. `segments` counts the reads that brought them."""
+    `carried` counts the bytes of both directions, without TCP and IP headers. `segments` counts the reads that brought them.
+    `dialed` has the monotonic time of each connection attempt. These attributes may also be set at any time:
+
+    connection_bytes    a function that returns after how many bytes the next connection ends
+    stall_at            the link stalls once, when `carried` reaches this number
+    on_request          a function that is given all bytes from the side that dialed
+    """
 
     def __init__(self, round_trip_ms=0, bytes_per_s=0):
         self.round_trip_ms, self.bytes_per_s = round_trip_ms, bytes_per_s
         self.host = "127.77.0.%d" % (next(_numbers) % 250 + 1)
         self.carried = self.segments = 0
+        self.dialed = []
+        self.connection_bytes = self.stall_at = self.on_request = None
         self._source = HOST
         self._busy_until = 0.0
         self._refuses = False
@@ -65,6 +75,10 @@ class SlowLink:
     def prefix(self):
         """Words to put before a command. The program then reaches only the routed ports of 127.0.0.1."""
         return ["env", "LD_PRELOAD=" + _library()[1], "SLOW_LINK_HOST=" + self.host, "ASAN_OPTIONS=verify_asan_link_order=0"]
+
+    @property
+    def is_stalled(self):
+        return not self._flows.is_set()
 
     def route(self, port):
         """Relays this port. Returns the address that leads to it across the link."""
@@ -127,18 +141,20 @@ class SlowLink:
 
     async def _serve(self, port, reader, writer):
         ends = {writer}
+        self.dialed.append(time.monotonic())
         with contextlib.suppress(OSError):
             await self._flows.wait()
             far_reader, far_writer = await asyncio.open_connection(HOST, port, limit=2 * PACKET_BYTES, local_addr=(self._source, 0))
             ends.add(far_writer)
             if not self._refuses:
                 self._writers |= ends
-                await asyncio.gather(self._carry(reader, far_writer), self._carry(far_reader, writer))
+                budget = types.SimpleNamespace(bytes=self.connection_bytes() if self.connection_bytes else sys.maxsize)
+                await asyncio.gather(self._carry(reader, far_writer, budget, True), self._carry(far_reader, writer, budget, False))
         self._writers -= ends
         for end in ends:
             end.transport.abort()
 
-    async def _carry(self, reader, writer):
+    async def _carry(self, reader, writer, budget, is_request):
         on_the_way = asyncio.Queue()
         delivery = asyncio.create_task(self._deliver(on_the_way, writer))
         with contextlib.suppress(OSError):
@@ -147,9 +163,21 @@ class SlowLink:
                 if self.bytes_per_s:
                     self._busy_until = max(self._busy_until, time.monotonic() - 0.05) + len(data) / self.bytes_per_s
                     await asyncio.sleep(self._busy_until - time.monotonic())
+                data = data[:budget.bytes]
+                budget.bytes -= len(data)
                 self.carried += len(data)
                 self.segments += 1
                 on_the_way.put_nowait((time.monotonic() + self.round_trip_ms / 2000, data))
+                if is_request and self.on_request:
+                    self.on_request(data)
+                if self.stall_at is not None and self.carried >= self.stall_at:
+                    self.stall_at = None
+                    while not on_the_way.empty() and not delivery.done():   # what has been counted arrives
+                        await asyncio.sleep(0.001)
+                    await asyncio.sleep(0.001)
+                    self._flows.clear()
+                if budget.bytes == 0:
+                    break
         on_the_way.put_nowait(None)
         await delivery
 
