@@ -6,12 +6,16 @@
  *    8 u64 index   16 u64 since   24 u64 source   32 u32 first   36 u32 end   40 u32 size
  *   44 ranges, ascending and disjoint: u32 first page, u32 count
  *
- * A response is one zstd frame:
+ * A response consists of zstd frames. Their contents, joined, are:
  *    0 "rqMR"   4 u32 page size   8 u64 index   16 16 bytes: the database's id   32 u64 source   40 u64 digest
  *   48 u32 pages   52 u32 schema cookie
  *   56 If pages is 0, nothing follows. For MIRROR_SUMS, a u64 for each group. Otherwise records, ascending by page:
- *        u32 page number, u8 form, the page's bytes
- *      and last: u32 zero, u32 the page at which the next request continues, or 0. */
+ *        u32 page number, the page's bytes
+ *      and last: u32 zero, u32 the page at which the next request continues, or 0.
+ *
+ * If the request takes deltas, a skippable frame may precede a frame. It has ascending page numbers, each as a LEB128
+ * varint of its distance from the one before, or from 0. The next frame is then compressed with these pages, as of the
+ * request's index, as its prefix. Page 1 is always blanked (page_hash.h). */
 #ifndef RQ_DATABASE_MIRROR_PROTOCOL_H
 #define RQ_DATABASE_MIRROR_PROTOCOL_H
 
@@ -25,13 +29,15 @@ enum {
         MIRROR_REQUEST_BYTES = 44,
         MIRROR_RANGE_BYTES   = 8,
         MIRROR_HEAD_BYTES    = 56,
-        MIRROR_RECORD_BYTES  = 5, /* before the page */
+        MIRROR_RECORD_BYTES  = 4, /* before the page */
+        MIRROR_LIST_BYTES    = 8, /* before the numbers in a skippable frame */
         MIRROR_END_BYTES     = 8,
 
         MIRROR_RANGES_MAX = 1024,
         MIRROR_GROUPS_MAX = 32768,
         MIRROR_CHUNK_MIN  = 32 * 1024,
         MIRROR_CHUNK_MAX  = 1024 * 1024,
+        MIRROR_PREFIX_MAX = 256 * 1024, /* bytes */
 };
 
 /* The first three ask for each page from `first` up to `end` that has changed after `since`, or is in a range. They
@@ -44,16 +50,11 @@ typedef enum mirror_kind {
         MIRROR_KINDS,
 } mirror_kind;
 
-typedef enum mirror_form {
-        MIRROR_PLAIN,
-        MIRROR_DELTA, /* XOR the page as of the request's index */
-} mirror_form;
-
 typedef struct page_range { uint32_t first, count; } page_range;
 
 typedef struct mirror_request {
         mirror_kind kind;
-        bool waits;        /* while the database's last entry is `index`. A timeout is no error: 204 */
+        bool waits;        /* while the database is as at `index`. A timeout is no error: 204 */
         bool takes_deltas;
         uint64_t index;    /* of the mirror's file; 0: it has none yet */
         uint64_t since;    /* 0: all pages count as changed */

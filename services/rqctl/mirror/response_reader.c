@@ -2,11 +2,15 @@
 
 #include <zstd.h>
 
+#include "wire.h"
+
 enum { STEP_BYTES = 128 * 1024, WINDOW_LOG_MAX = 23 };
 
 void response_reader_done(response_reader *r) {
         (void) ZSTD_freeDCtx(r->zstd);
+        rq_buf_done(&r->packed);
         rq_buf_done(&r->plain);
+        rq_buf_done(&r->prefix);
 }
 
 /* These three set *ret_used only if `in` has the whole part. */
@@ -46,13 +50,13 @@ static rq_err take_record(response_reader *r, rq_bytes in, size_t *ret_used) {
                 r->is_complete = true;
                 return RQ_OK;
         }
-        if (number <= r->last_page || number < r->request->first || number > r->head.pages || in.data[4] > MIRROR_DELTA)
+        if (number <= r->last_page || number < r->request->first || number > r->head.pages)
                 return RQ_EPROTO;
         if (in.size < MIRROR_RECORD_BYTES + r->head.page_size)
                 return RQ_OK;
         *ret_used = MIRROR_RECORD_BYTES + r->head.page_size;
         r->last_page = number;
-        return r->on_page(r->arg, number, (mirror_form) in.data[4], in.data + MIRROR_RECORD_BYTES);
+        return r->on_page(r->arg, number, in.data + MIRROR_RECORD_BYTES);
 }
 
 static rq_err take_parts(response_reader *r) {
@@ -70,8 +74,51 @@ static rq_err take_parts(response_reader *r) {
         return e;
 }
 
+/* --- frames. RQ_EAGAIN: more input is needed. -------------------------------------------------- */
+
+static rq_err take_prefix(response_reader *r, rq_bytes list) {
+        uint64_t number = 0, distance;
+        rq_err e = RQ_OK;
+        r->prefix.size = 0;
+        for (size_t at = 0; e >= 0 && at < list.size; number += distance) {
+                if (!wire_get_varint(list, &at, &distance) || distance > UINT32_MAX - number ||
+                    r->prefix.size >= MIRROR_PREFIX_MAX)
+                        return RQ_EPROTO;
+                e = r->get_base(r->arg, (uint32_t) (number + distance), &r->prefix);
+        }
+        return e >= 0 && ZSTD_isError(ZSTD_DCtx_refPrefix(r->zstd, r->prefix.data, r->prefix.size)) ? RQ_ENOMEM : e;
+}
+
+static rq_err begin_frame(response_reader *r, ZSTD_inBuffer *in) {
+        const uint8_t *p = (const uint8_t *) in->src + in->pos;
+        if (in->size - in->pos < MIRROR_LIST_BYTES)
+                return RQ_EAGAIN;
+        if (rq_get_u32(p) == ZSTD_MAGIC_SKIPPABLE_START) {
+                const size_t size = rq_get_u32(p + 4);
+                if (size > MIRROR_PREFIX_MAX)
+                        return RQ_EPROTO;
+                if (in->size - in->pos < MIRROR_LIST_BYTES + size)
+                        return RQ_EAGAIN;
+                in->pos += MIRROR_LIST_BYTES + size;
+                return take_prefix(r, rq_bytes_of(p + MIRROR_LIST_BYTES, size));
+        }
+        r->is_in_frame = true;
+        return RQ_OK;
+}
+
+static rq_err continue_frame(response_reader *r, ZSTD_inBuffer *in) {
+        if (rq_buf_reserve(&r->plain, STEP_BYTES) < 0)
+                return RQ_ENOMEM;
+        ZSTD_outBuffer out = { r->plain.data + r->plain.size, STEP_BYTES, 0 };
+        const size_t left = ZSTD_decompressStream(r->zstd, &out, in);
+        if (ZSTD_isError(left))
+                return RQ_EPROTO;
+        r->plain.size += out.pos;
+        r->is_in_frame = left > 0;
+        return take_parts(r) ?: in->pos == in->size && out.pos < out.size ? RQ_EAGAIN : RQ_OK;
+}
+
 rq_err response_reader_take(response_reader *r, rq_bytes piece) {
-        ZSTD_inBuffer in = { piece.data, piece.size, 0 };
         if (r->zstd == NULL) {
                 r->zstd = ZSTD_createDCtx();
                 if (r->zstd == NULL)
@@ -79,17 +126,10 @@ rq_err response_reader_take(response_reader *r, rq_bytes piece) {
                 (void) ZSTD_DCtx_setParameter(r->zstd, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
         }
         r->wire_bytes += piece.size;
-        for (bool is_full = false; in.pos < in.size || is_full;) {
-                if (rq_buf_reserve(&r->plain, STEP_BYTES) < 0)
-                        return RQ_ENOMEM;
-                ZSTD_outBuffer out = { r->plain.data + r->plain.size, STEP_BYTES, 0 };
-                if (ZSTD_isError(ZSTD_decompressStream(r->zstd, &out, &in)))
-                        return RQ_EPROTO;
-                r->plain.size += out.pos;
-                is_full = out.pos == out.size;
-                const rq_err e = take_parts(r);
-                if (e < 0)
-                        return e;
-        }
-        return RQ_OK;
+        rq_err e = rq_buf_append_bytes(&r->packed, piece);
+        ZSTD_inBuffer in = { r->packed.data, r->packed.size, 0 };
+        while (e >= 0)
+                e = r->is_in_frame ? continue_frame(r, &in) : begin_frame(r, &in);
+        rq_buf_consume(&r->packed, in.pos);
+        return e == RQ_EAGAIN ? RQ_OK : e;
 }

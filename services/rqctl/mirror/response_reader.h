@@ -8,8 +8,10 @@
 typedef struct response_reader {
         const mirror_request *request;
         rq_err (*on_head)(void *arg, const mirror_head *head);
-        rq_err (*on_page)(void *arg, uint32_t number, mirror_form form, const uint8_t *data);
+        rq_err (*on_page)(void *arg, uint32_t number, const uint8_t *data);
         rq_err (*on_sum)(void *arg, page_range group, uint64_t sum);
+        /* Appends a page of the mirror's file. RQ_EPROTO: it has no file. */
+        rq_err (*get_base)(void *arg, uint32_t number, rq_buf *out);
         void *arg;
 
         mirror_head head;
@@ -19,7 +21,9 @@ typedef struct response_reader {
 
         /* Private. */
         struct ZSTD_DCtx_s *zstd;
-        rq_buf plain;
+        rq_buf packed, plain; /* what wasn't taken yet */
+        rq_buf prefix;
+        bool is_in_frame;
         uint32_t last_page;
         size_t range;    /* of the request: the next one */
         page_range rest; /* of the one before */

@@ -50,9 +50,9 @@ static rq_err save_if_due(mirror *m) {
         return is_saved ? RQ_OK : mirror_reject(m, MIRROR_FAILED_HERE, staging_problem(m->staging));
 }
 
-rq_err mirror_put(mirror *m, uint32_t number, mirror_form form, const uint8_t *data) {
+rq_err mirror_put(mirror *m, uint32_t number, const uint8_t *data) {
         const uint64_t before = staging_sum(m->staging, (page_range) { number, 1 });
-        if (!staging_put(m->staging, number, form, data))
+        if (!staging_put(m->staging, number, data))
                 return mirror_reject(m, MIRROR_FAILED_HERE, staging_problem(m->staging));
         m->has_advanced |= staging_sum(m->staging, (page_range) { number, 1 }) != before;
         m->unsaved_us = m->unsaved_us ?: rq_clock_mono_us();

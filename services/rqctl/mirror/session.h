@@ -75,7 +75,7 @@ rq_err mirror_reject_damage(mirror *m);
 rq_err mirror_accept(mirror *m, const rq_uuid *database_id, uint32_t page_size);
 
 /* Stages a page, and saves the transfer about each second. */
-rq_err mirror_put(mirror *m, uint32_t number, mirror_form form, const uint8_t *data);
+rq_err mirror_put(mirror *m, uint32_t number, const uint8_t *data);
 
 typedef struct mirror_call {
         const char *parameters; /* of the URL, or "" */

@@ -164,7 +164,7 @@ bool staging_set_page_size(staging *s, uint32_t page_size) {
         return true;
 }
 
-bool staging_put(staging *s, uint32_t number, mirror_form form, const uint8_t *data) {
+bool staging_put(staging *s, uint32_t number, const uint8_t *data) {
         const uint32_t size = s->page_size;
         rq_assert(size != 0 && number > 0);
         if (!reserve(s, number) || (s->recent.count * size >= MEMORY_BYTES && !write_recent(s)) ||
@@ -173,8 +173,7 @@ bool staging_put(staging *s, uint32_t number, mirror_form form, const uint8_t *d
         memcpy(s->other, data, size);
         if (number == 1)
                 page_blank_header(s->other);
-        if (form == MIRROR_PLAIN)
-                page_xor(s->other, s->page, size);
+        page_xor(s->other, s->page, size);
         page_xor(s->page, s->other, size);
         uint8_t *recent = rq_table_get(&s->recent, number);
         if (recent == NULL && (page_set_has(&s->staged, number) || !page_is_zero(s->other, size))) {

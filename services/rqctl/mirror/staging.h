@@ -27,8 +27,7 @@ uint32_t staging_last_page(const staging *s);  /* none after it was ever there *
 /* To be called before the pages of each response. */
 bool staging_set_page_size(staging *s, uint32_t page_size);
 
-/* A delta is relative to the page in the file. */
-bool staging_put(staging *s, uint32_t number, mirror_form form, const uint8_t *data);
+bool staging_put(staging *s, uint32_t number, const uint8_t *data);
 
 /* *ret_page: borrowed until the next call. */
 bool staging_read(staging *s, uint32_t number, const uint8_t **ret_page);

@@ -33,13 +33,26 @@ static rq_err on_head(void *arg, const mirror_head *head) {
         return mirror_accept(m, &head->database_id, head->page_size);
 }
 
-static rq_err on_page(void *arg, uint32_t number, mirror_form form, const uint8_t *data) {
+static rq_err on_page(void *arg, uint32_t number, const uint8_t *data) {
         mirror *m = arg;
         m->transfer.pass.next = number; /* if the page is saved right away, only it is sent again */
-        const rq_err r = mirror_put(m, number, form, data);
+        const rq_err r = mirror_put(m, number, data);
         m->transfer.pass.next += r >= 0;
         m->transfer.pass_pages++;
         return r;
+}
+
+static rq_err get_base(void *arg, uint32_t number, rq_buf *out) {
+        mirror *m = arg;
+        page_file *file = staging_file(m->staging);
+        if (file == NULL || number == 0)
+                return RQ_EPROTO;
+        const size_t at = out->size;
+        if (rq_buf_extend(out, at + page_file_page_size(file)) < 0)
+                return RQ_ENOMEM;
+        return page_file_read(file, number, out->data + at)
+                       ? RQ_OK
+                       : mirror_reject(m, MIRROR_FAILED_HERE, page_file_problem(file));
 }
 
 static rq_err on_sum(void *arg, page_range group, uint64_t sum) {
@@ -70,7 +83,8 @@ static void adapt_chunk(mirror *m, uint64_t bytes, uint64_t took_us) {
 
 static mirror_result ask(mirror *m, const mirror_request *request, mirror_head *ret_head, uint32_t *ret_next) {
         RQ_CLEANUP(response_reader_done) response_reader reader = {
-                .request = request, .on_head = on_head, .on_page = on_page, .on_sum = on_sum, .arg = m };
+                .request = request, .on_head = on_head, .on_page = on_page, .on_sum = on_sum, .get_base = get_base,
+                .arg = m };
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf parameters = {0};
         const uint64_t wait_us = request->waits ? m->c->mirror.heartbeat_us : TURN_US, began_us = rq_clock_mono_us();

@@ -33,7 +33,7 @@ static rq_err take_page(reader *r, uint32_t number, uint32_t crc, const uint8_t 
         r->last_page = number;
         if (number == 1)
                 r->cookie = page_cookie(page);
-        return mirror_put(r->mirror, number, MIRROR_PLAIN, page);
+        return mirror_put(r->mirror, number, page);
 }
 
 static rq_err take_end(reader *r, uint32_t pages) {

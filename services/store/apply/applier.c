@@ -216,6 +216,7 @@ rq_err applier_new(files *f, const store_state *state, const applier_options *op
         a->options = *options;
         a->changes.history_bytes_max = options->history_changes_bytes_max;
         atomic_store(&a->entry.hi, state->index);
+        atomic_store(&a->written_index, store_state_changed_index(state));
         show_state(a, state);
 
         rq_err r = obstacle_open(&a->obstacle, io, options->spill_dir_fd, files_notes(f), state->index,
@@ -364,6 +365,8 @@ static rq_err commit(applier *a, const batch *b) {
                 files_checkpoint_soon(a->files);
         entry_committed(&a->entry);
         files_committed(a->files, &a->state);
+        if (b->written_index != 0)
+                atomic_store(&a->written_index, b->written_index);
         show_state(a, next);
         return RQ_OK;
 }
@@ -397,7 +400,9 @@ static void advance(const applier *a, batch *b, const record *rec, const entry_o
         const uint64_t idle_entries = state->idle_entries + (rec->header.index - state->index);
         const bool marked = outcome_mark_is_due(rec->header.index, rec->header.clock_us, state->clock_us);
         if ((rec->header.kind == RECORD_SQL && outcome->changes != CHANGES_DELIVERED) ||
-            rec->header.kind == RECORD_LOAD_CHUNK ||
+            rec->header.kind == RECORD_LOAD_CHUNK)
+                b->written_index = rec->header.index;
+        if (b->written_index == rec->header.index ||
             (record_is_marker(&rec->header) && !a->options.named && marker_outcome(&rec->header) != MARKER_NO_CHANGE))
                 state->idle_entries = 0;
         else
@@ -547,9 +552,9 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
         }
         if (outcome.foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY)
                 switch_foreign_keys(a, rec, b, outcome.foreign_keys == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON);
-        advance(a, b, rec, &outcome);
         if (rise_changed)
-                b->next.idle_entries = 0;
+                b->written_index = rec->header.index;
+        advance(a, b, rec, &outcome);
         return RQ_OK;
 }
 
@@ -953,6 +958,7 @@ uint64_t applier_stuck_index(const applier *a) { return a->obstacle.stuck_index;
 const store_state *applier_state(const applier *a) { return &a->state; }
 uint64_t applier_hi(const applier *a) { return atomic_load(&a->entry.hi); }
 uint64_t applier_lo(const applier *a) { return atomic_load(&a->lo); }
+uint64_t applier_written_index(const applier *a) { return atomic_load(&a->written_index); }
 uint64_t applier_changed_index(const applier *a) { return atomic_load(&a->changed_index); }
 
 rq_uuid applier_database_id(const applier *a) {

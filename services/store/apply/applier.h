@@ -151,6 +151,8 @@ const struct rowid_conflicts *applier_rowid_conflicts(const applier *a); /* any 
 uint64_t applier_hi(const applier *a);
 uint64_t applier_lo(const applier *a);
 uint64_t applier_changed_index(const applier *a); /* store_state_changed_index(), as of lo or later. Any thread */
+/* The same, except that this run's writes to other databases don't count for the default one. */
+uint64_t applier_written_index(const applier *a);
 rq_uuid applier_database_id(const applier *a); /* zero: nothing was ever applied */
 /* The last entry of this run that changed the schema, or tried to; set before the entry's COMMIT. Any thread. */
 uint64_t applier_schema_index(const applier *a);

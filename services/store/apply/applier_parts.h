@@ -55,7 +55,7 @@ struct applier {
         _Atomic uint64_t used_bytes;
         _Atomic uint64_t forgotten_us;
         atomic_bool foreign_keys; /* for readers; set before lo reaches the entry that switches them */
-        _Atomic uint64_t settings_index, changed_index;
+        _Atomic uint64_t settings_index, changed_index, written_index;
         _Atomic uint32_t level;
         _Atomic uint64_t lo; /* hi is in entry */
         _Atomic uint64_t database_id[2]; /* the state's, for readers; 0 until lo has risen from 0 */
@@ -82,6 +82,7 @@ typedef struct batch {
         size_t alone_after;     /* nothing is applied: the record behind so many must run alone; SIZE_MAX: none must */
         store_state next;       /* what the applier becomes once it is committed; */
         load_progress load;     /* so for the load */
+        uint64_t written_index; /* its last entry that may have changed this database; 0: none */
         bool forks;             /* its last record begins a fork's copy */
         bool forgets;           /* the past before its last entry */
         bool switches_keys;     /* its last entry sets the enforcement of foreign keys */

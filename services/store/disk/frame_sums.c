@@ -11,7 +11,7 @@
 enum { FRAMES_FIRST = 64 };
 
 /* A commit publishes these with its barrier. They are atomic for readers of a WAL that restarts (pin.h). */
-typedef struct entry { _Atomic uint32_t page, database_pages, sum; } entry;
+typedef struct entry { _Atomic uint32_t page, database_pages, sum; _Atomic uint64_t index; } entry;
 
 struct frame_sums {
         pthread_mutex_t mutex; /* the writing thread takes it only to move the entries */
@@ -56,6 +56,7 @@ rq_err frame_sums_note_header(frame_sums *f, uint32_t frame, const uint8_t *head
         entry *e = &f->entries[frame - 1];
         atomic_store_explicit(&e->page, wal_get_be32(header), memory_order_relaxed);
         atomic_store_explicit(&e->database_pages, wal_get_be32(header + 4), memory_order_relaxed);
+        atomic_store_explicit(&e->index, 0, memory_order_relaxed);
         return RQ_OK;
 }
 
@@ -65,12 +66,18 @@ void frame_sums_note_page(frame_sums *f, uint32_t frame, const uint8_t *data, ui
         atomic_store_explicit(&e->sum, page_crc_of(e->page, data, page_size), memory_order_relaxed);
 }
 
+void frame_sums_note_commit(frame_sums *f, uint32_t after, uint32_t last, uint64_t index) {
+        rq_assert(last <= f->count);
+        for (uint32_t at = after; at < last; at++)
+                atomic_store_explicit(&f->entries[at].index, index, memory_order_relaxed);
+}
+
 frame_facts frame_sums_get(frame_sums *f, uint32_t frame) {
         frame_facts facts = {0};
         (void) pthread_mutex_lock(&f->mutex);
         if (frame >= 1 && frame <= f->count) {
                 const entry *e = &f->entries[frame - 1];
-                facts = (frame_facts) { .page = e->page, .database_pages = e->database_pages, .sum = e->sum };
+                facts = (frame_facts) { e->page, e->database_pages, e->sum, e->index };
         }
         (void) pthread_mutex_unlock(&f->mutex);
         return facts;

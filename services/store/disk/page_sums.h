@@ -34,7 +34,7 @@ static inline bool page_crc_matches(page_crc sum, uint32_t page, const uint8_t *
 /* What is recorded of a page. The index and the hash are for mirrors, and count only with a known sum. */
 typedef struct page_mark {
         page_crc sum;
-        uint64_t index; /* of the checkpoint that wrote the page last; 0: unknown */
+        uint64_t index; /* of the page's last change, or a later one; 0: unknown */
         uint64_t hash;  /* page_hash() */
 } page_mark;
 

@@ -25,7 +25,7 @@ struct page_table {
         uint32_t pages;
         uint64_t digest;
         page_set stale;         /* their hashes have to be computed */
-        page_set in_wal;        /* only during an advance */
+        page_set in_wal;        /* those of them that were found in the WAL, and have their index already */
         bool has_marks;
         uint64_t frames, index; /* of the last pin, whose changes are in the entries or in `stale` */
         bool was_whole;         /* mirrors may have seen a state, */
@@ -96,6 +96,7 @@ static void set_hash(page_table *t, uint32_t page, uint64_t hash, uint64_t index
         t->digest += hash - e->hash;
         e->hash = hash;
         page_set_remove(&t->stale, page);
+        page_set_remove(&t->in_wal, page);
 }
 
 static rq_err resize(page_table *t, uint32_t pages) {
@@ -118,46 +119,50 @@ static rq_err resize(page_table *t, uint32_t pages) {
 
 typedef struct advance { page_table *table; uint64_t index; } advance;
 
-/* A checkpoint at the pin's own index may be later than the pin. Until the table was whole, no hash can show that a
- * page is unchanged. */
+static void take_frame(void *arg, frame_facts frame) {
+        const advance *a = arg;
+        page_set_add(&a->table->stale, frame.page);
+        page_set_add(&a->table->in_wal, frame.page);
+        stamp(a->table, frame.page, frame.index ?: a->index);
+}
+
+/* A mark at the pin's own index may be later than the pin. Until the table was whole, no hash can show that a page is
+ * unchanged. */
 static void take_mark(void *arg, uint32_t page, page_mark mark) {
         const advance *a = arg;
         page_table *t = a->table;
         if (page > t->pages)
                 return;
-        if (!t->was_whole)
+        const bool is_in_wal = page_set_has(&t->in_wal, page);
+        if (!t->was_whole || is_in_wal)
                 stamp(t, page, mark.index < a->index ? mark.index : a->index);
-        if (mark.sum != PAGE_CRC_UNKNOWN && mark.index < a->index)
+        if (mark.sum != PAGE_CRC_UNKNOWN && mark.index < a->index && !is_in_wal)
                 set_hash(t, page, mark.hash, mark.index);
         else
                 page_set_add(&t->stale, page);
 }
 
-static rq_err take_marks(page_table *t, uint64_t index) {
+/* A checkpoint after the pin may have cut the file. */
+static rq_err take_marks(advance *a) {
+        page_table *t = a->table;
         uint32_t visited = 0;
-        const rq_err r = page_sums_visit(t->sums, t->index, take_mark, &(advance) { t, index }, &visited);
-        for (uint32_t page = t->pages; page > visited; page--)
-                page_set_add(&t->stale, page);
+        const rq_err r = page_sums_visit(t->sums, t->index, take_mark, a, &visited);
+        for (uint32_t page = t->pages; r >= 0 && page > visited; page--)
+                if (!page_set_has(&t->in_wal, page))
+                        take_mark(a, page, (page_mark) { PAGE_CRC_UNKNOWN, a->index, 0 });
         return r;
 }
 
-static void note_wal_page(void *set, uint32_t page) { page_set_add(set, page); }
-
 /* The WAL is listed first. A page that a checkpoint takes from it meanwhile is then found twice, and not missed. */
 static rq_err find_changes(page_table *t, const pin *p, uint64_t index) {
+        advance a = { t, index };
         rq_assert(p->state.frames >= t->frames && index >= t->index);
         rq_err r = resize(t, p->state.pages);
         if (r < 0)
                 return r;
-        const uint64_t copied = pin_visit_wal(p, t->frames, note_wal_page, &t->in_wal);
+        const uint64_t copied = pin_visit_wal(p, t->frames, take_frame, &a);
         if (!t->has_marks || copied > t->frames)
-                r = take_marks(t, index);
-        for (uint32_t page = 0; (page = page_set_next(&t->in_wal, page)) != 0;) {
-                page_set_remove(&t->in_wal, page);
-                page_set_add(&t->stale, page);
-                if (!t->was_whole)
-                        stamp(t, page, index);
-        }
+                r = take_marks(&a);
         if (r < 0)
                 return r;
         t->has_marks = true;
@@ -175,7 +180,7 @@ static rq_err hash_stale(page_table *t, const pin *p, uint32_t reads_max) {
                 const rq_err r = reads_max > 0 ? pin_read(p, (uint64_t) (number - 1) * size, data, size) : RQ_EAGAIN;
                 if (r < 0)
                         return r;
-                set_hash(t, number, page_hash(number, data, size), t->index);
+                set_hash(t, number, page_hash(number, data, size), page_set_has(&t->in_wal, number) ? 0 : t->index);
         }
         return RQ_OK;
 }

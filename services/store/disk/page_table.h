@@ -1,7 +1,7 @@
 /* The hash of each page of one committed state, and the index of its last change (docs/internals/mirrors.md#node).
  *
  * It is empty until a mirror asks. The marks in *sums* then fill it, so only the pages in the WAL have to be read. Each
- * later request advances it to a newer state. The writer does nothing for it. */
+ * later request advances it to a newer state. */
 #ifndef RQ_STORE_PAGE_TABLE_H
 #define RQ_STORE_PAGE_TABLE_H
 

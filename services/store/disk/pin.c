@@ -159,19 +159,14 @@ bool pin_read_cached(const pin *p, uint32_t page, uint8_t *ret_page) {
 }
 
 /* While the state has frames that aren't copied, the mutex keeps the WAL from restarting. */
-uint64_t pin_visit_wal(const pin *p, uint64_t after, pin_page_visitor *visit, void *arg) {
-        enum { STEP = 1024 };
+uint64_t pin_visit_wal(const pin *p, uint64_t after, pin_frame_visitor *visit, void *arg) {
         const pin_state *s = &p->state;
-        uint32_t pages[STEP];
         (void) pthread_mutex_lock(&p->set->mutex);
         const uint64_t copied = atomic_load(&p->set->copied);
-        for (uint64_t at = copied > after ? copied : after; at < s->frames; at += STEP) {
-                const uint32_t first = (uint32_t) (at - s->base),
-                               count = s->frames - at < STEP ? (uint32_t) (s->frames - at) : STEP;
-                wal_index_pages(p->set->index, first, first + count, pages);
-                for (uint32_t i = 0; i < count; i++)
-                        if (pages[i] <= s->pages)
-                                visit(arg, pages[i]);
+        for (uint64_t at = copied > after ? copied : after; at < s->frames; at++) {
+                const frame_facts frame = frame_sums_get(p->set->files.frames, (uint32_t) (at - s->base) + 1);
+                if (frame.page <= s->pages)
+                        visit(arg, frame);
         }
         (void) pthread_mutex_unlock(&p->set->mutex);
         return copied;
@@ -179,7 +174,9 @@ uint64_t pin_visit_wal(const pin *p, uint64_t after, pin_page_visitor *visit, vo
 
 /* --- images ------------------------------------------------------------------------------------ */
 
-static void set_bit(void *bits, uint32_t page) { ((uint8_t *) bits)[page / 8] |= (uint8_t) (1u << page % 8); }
+static void set_bit(void *bits, frame_facts frame) {
+        ((uint8_t *) bits)[frame.page / 8] |= (uint8_t) (1u << frame.page % 8);
+}
 
 static void close_image(image **i) { *i = image_close(*i); }
 

@@ -58,10 +58,10 @@ rq_err pin_read(const pin *p, uint64_t offset, void *data, size_t size);
 /* Reads one whole page without waiting for the disk. False: that is not possible now. */
 bool pin_read_cached(const pin *p, uint32_t page, uint8_t *ret_page);
 
-/* Visits the page of each frame of the state that follows `after` and isn't in the database file yet. Returns how many
+/* Visits each frame of the state that follows `after` and isn't in the database file yet. Returns how many
  * frames are in that file. Frames count as in pin_state. The visitor must not use the pins. */
-typedef void pin_page_visitor(void *arg, uint32_t page);
-uint64_t pin_visit_wal(const pin *p, uint64_t after, pin_page_visitor *visit, void *arg);
+typedef void pin_frame_visitor(void *arg, frame_facts frame);
+uint64_t pin_visit_wal(const pin *p, uint64_t after, pin_frame_visitor *visit, void *arg);
 
 /* Opens an image of the state, which outlives the pin. Errors: those of image_open_seen() and pin_read(). */
 struct image;

@@ -89,9 +89,9 @@ rq_err wal_copy(const live_files *files, const wal_newest *newest, uint64_t inde
                 if (r < 0)
                         return r;
                 image_set_save(images, number);
-                const page_crc sum = frame_sums_get(files->frames, wal_newest_frame(newest, i)).sum;
+                const frame_facts frame = frame_sums_get(files->frames, wal_newest_frame(newest, i));
                 r = live_files_write(files, number, page,
-                                     (page_mark) { sum, index, page_hash(number, page, page_size) });
+                                     (page_mark) { frame.sum, frame.index ?: index, page_hash(number, page, page_size) });
                 if (r < 0)
                         return r;
                 pace_wrote(pace, &written, files->io, files->database_fd, (uint64_t) (number - 1) * page_size,

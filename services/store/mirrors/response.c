@@ -1,4 +1,4 @@
-/* Selects the pages that a mirror asks for, turns them into deltas where the history allows, and compresses them. */
+/* Selects the pages that a mirror asks for, and compresses them, against their old versions if the history has those. */
 #include "mirrors/responses.h"
 
 #include <stdlib.h>
@@ -6,16 +6,18 @@
 
 #include "base/cleanup.h"
 #include "history/past.h"
+#include "wire.h"
 
 enum {
         UPDATE_BYTES      = 96 * 1024,        /* a whole fleet may get this at once */
         UPDATE_PAGE_BYTES = 1024 * 1024,      /* of pages, before compression */
         CHUNK_PAGE_BYTES  = 16 * 1024 * 1024,
         ROUGH_DELTA_PAGES = 64,
-        ZSTD_LEVEL        = 3,
+        QUICK_LEVEL       = 3,
+        CATCH_UP_LEVEL    = 7,
         WINDOW_LOG_MIN    = 12,
         WINDOW_LOG_MAX    = 20,
-        HASH_LOG_MAX      = 17,
+        HASH_LOG_MAX      = 18,
 };
 
 typedef struct response {
@@ -25,7 +27,8 @@ typedef struct response {
         uint32_t next;   /* the first page that was left out; 0: none was */
         past *base;      /* NULL: no deltas */
         ZSTD_CCtx *zstd;
-        uint8_t *page, *delta;
+        rq_buf prefix;   /* of the frame at hand */
+        uint8_t *page;
 } response;
 
 static void response_done(response *r) {
@@ -33,10 +36,14 @@ static void response_done(response *r) {
         (void) past_close(r->base);
         (void) ZSTD_freeCCtx(r->zstd);
         free(r->page);
-        free(r->delta);
+        rq_buf_done(&r->prefix);
 }
 
 static size_t selected_count(const response *r) { return r->selected.size / sizeof(uint32_t); }
+
+static uint32_t selected_at(const response *r, size_t at) {
+        return ((const uint32_t *) (const void *) r->selected.data)[at];
+}
 
 /* --- selecting, under the table's lock --------------------------------------------------------- */
 
@@ -101,8 +108,8 @@ static rq_err select_content(mirror_job *j, const page_table *table, void *arg) 
 
 /* --- deltas ------------------------------------------------------------------------------------ */
 
-/* The history may only have an earlier commit than the mirror's (docs/internals/history.md#gaps). The deltas of pages
- * that changed in between are wrong then, and the mirror has to find those. That pays only in a large response. */
+/* The history may only have an earlier commit than the mirror's (docs/internals/history.md#gaps). The pages that
+ * changed in between then arrive wrong, and the mirror has to find those. That pays only in a large response. */
 static void open_base(response *r) {
         const mirror_request *q = r->request;
         if (!q->takes_deltas || q->index == 0 || q->index > r->job->head.index || selected_count(r) == 0 ||
@@ -112,34 +119,54 @@ static void open_base(response *r) {
                 r->base = past_close(r->base);
 }
 
-static size_t count_nonzero(const uint8_t *page, uint32_t size) {
-        size_t count = 0;
-        for (uint32_t at = 0; at < size; at += sizeof(uint32_t))
-                count += rq_get_u32(page + at) != 0;
-        return count;
-}
-
-/* The XOR of unrelated bytes compresses worse than either page. A history that fails only costs traffic. */
-static bool make_delta(response *r, uint32_t number) {
-        const uint32_t size = r->job->head.page_size;
+/* A page of zeros is no help, and the mirror may have it as it was before a wipe. A history that fails only costs
+ * traffic. */
+static const uint8_t *old_version(response *r, uint32_t number) {
         const uint8_t *old;
         if (r->base == NULL || number > past_commit(r->base)->pages)
-                return false;
+                return NULL;
         if (past_read(r->base, number, &old) < 0) {
                 r->base = past_close(r->base);
-                return false;
+                return NULL;
         }
-        memcpy(r->delta, old, size);
-        if (number == 1)
-                page_blank_header(r->delta);
-        page_xor(r->delta, r->page, size);
-        return 2 * count_nonzero(r->delta, size) < count_nonzero(r->page, size);
+        return page_is_zero(old, r->job->head.page_size) ? NULL : old;
+}
+
+/* Between two frames: makes the old versions of these selected pages the prefix of the next one. zstd then finds rows
+ * that have moved within a page or to a neighbor, which an XOR would not. */
+static rq_err put_prefix(response *r, size_t first, size_t end) {
+        enum { VARINT_BYTES = 5 };
+        uint8_t list[MIRROR_LIST_BYTES + MIRROR_PREFIX_MAX / PAGE_SIZE_MIN * VARINT_BYTES];
+        uint8_t *p = list + MIRROR_LIST_BYTES;
+        uint32_t before = 0;
+        r->prefix.size = 0;
+        for (size_t i = first; i < end; i++) {
+                const uint32_t number = selected_at(r, i);
+                const uint8_t *old = old_version(r, number);
+                if (old == NULL)
+                        continue;
+                if (rq_buf_append(&r->prefix, old, r->job->head.page_size) < 0)
+                        return RQ_ENOMEM;
+                if (number == 1)
+                        page_blank_header(r->prefix.data);
+                p = wire_put_varint(p, number - before);
+                before = number;
+        }
+        if (r->prefix.size == 0)
+                return RQ_OK;
+        rq_put_u32(list, ZSTD_MAGIC_SKIPPABLE_START);
+        rq_put_u32(list + 4, (uint32_t) (p - list) - MIRROR_LIST_BYTES);
+        return ZSTD_isError(ZSTD_CCtx_refPrefix(r->zstd, r->prefix.data, r->prefix.size))
+                       ? RQ_ENOMEM
+                       : rq_buf_append(&r->job->out, list, (size_t) (p - list));
 }
 
 /* --- writing ----------------------------------------------------------------------------------- */
 
-/* zstd clears its tables first, which would take most of the time of a small response. */
+/* zstd clears its tables first, which would take most of the time of a small response. A higher level would delay
+ * updates and first copies near the cluster. */
 static rq_err open_zstd(response *r, size_t bytes) {
+        const int level = r->request->kind == MIRROR_CHUNK && r->request->since != 0 ? CATCH_UP_LEVEL : QUICK_LEVEL;
         int window_log = WINDOW_LOG_MIN;
         while (window_log < WINDOW_LOG_MAX && (size_t) 1 << window_log < bytes)
                 window_log++;
@@ -147,7 +174,7 @@ static rq_err open_zstd(response *r, size_t bytes) {
         r->zstd = ZSTD_createCCtx();
         if (r->zstd == NULL)
                 return RQ_ENOMEM;
-        (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_compressionLevel, ZSTD_LEVEL);
+        (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_compressionLevel, level);
         (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_windowLog, window_log);
         (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_hashLog, hash_log);
         (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_chainLog, hash_log - 1);
@@ -170,6 +197,12 @@ static rq_err put(response *r, const void *data, size_t size, ZSTD_EndDirective 
         return RQ_OK;
 }
 
+static rq_err put_head(response *r) {
+        uint8_t head[MIRROR_HEAD_BYTES];
+        mirror_head_encode(head, &r->job->head);
+        return put(r, head, sizeof head, ZSTD_e_continue);
+}
+
 static rq_err put_page(response *r, uint32_t number) {
         uint8_t record[MIRROR_RECORD_BYTES];
         const rq_err e = mirror_job_read(r->job, number, r->page);
@@ -177,11 +210,9 @@ static rq_err put_page(response *r, uint32_t number) {
                 return e;
         if (number == 1)
                 page_blank_header(r->page);
-        const bool is_delta = make_delta(r, number);
         rq_put_u32(record, number);
-        record[4] = is_delta ? MIRROR_DELTA : MIRROR_PLAIN;
         return put(r, record, sizeof record, ZSTD_e_continue)
-                       ?: put(r, is_delta ? r->delta : r->page, r->job->head.page_size, ZSTD_e_continue);
+                       ?: put(r, r->page, r->job->head.page_size, ZSTD_e_continue);
 }
 
 /* zstd emits whole blocks, so a response may exceed this by 128 KiB. */
@@ -191,24 +222,32 @@ static size_t byte_limit(const mirror_request *q) {
         return q->size < MIRROR_CHUNK_MIN ? MIRROR_CHUNK_MIN : q->size < MIRROR_CHUNK_MAX ? q->size : MIRROR_CHUNK_MAX;
 }
 
+/* Starts a frame with the selected page at this position. *ret_end: the position at which the next one starts. */
+static rq_err begin_frame(response *r, size_t first, size_t *ret_end) {
+        const size_t count = selected_count(r), most = MIRROR_PREFIX_MAX / r->job->head.page_size;
+        *ret_end = r->base != NULL && count - first > most ? first + most : count;
+        if (first > 0)
+                return put(r, NULL, 0, ZSTD_e_end) ?: put_prefix(r, first, *ret_end);
+        return put_prefix(r, first, *ret_end) ?: put_head(r);
+}
+
 static rq_err put_pages(response *r) {
-        const mirror_request *q = r->request;
-        const uint32_t *numbers = (const uint32_t *) (const void *) r->selected.data, size = r->job->head.page_size;
-        const size_t limit = byte_limit(q);
+        const size_t limit = byte_limit(r->request), size = r->job->head.page_size;
         uint8_t end[MIRROR_END_BYTES] = {0};
+        size_t frame_end = 0;
         r->page = malloc(size);
-        r->delta = malloc(size);
-        rq_err e = r->page == NULL || r->delta == NULL ? RQ_ENOMEM : RQ_OK;
         open_base(r);
+        rq_err e = r->page == NULL ? RQ_ENOMEM
+                                   : open_zstd(r, 2 * (selected_count(r) + 1) * size) ?: begin_frame(r, 0, &frame_end);
         for (size_t i = 0; e >= 0 && i < selected_count(r); i++) {
                 if (r->job->out.size >= limit) {
-                        r->next = numbers[i];
+                        r->next = selected_at(r, i);
                         break;
                 }
-                e = put_page(r, numbers[i]);
+                e = (i == frame_end ? begin_frame(r, i, &frame_end) : RQ_OK) ?: put_page(r, selected_at(r, i));
                 /* Deltas may give few bytes for a long time, and the client must not take that for silence. */
                 const bool is_due = (i + 1) % (CHUNK_PAGE_BYTES / size) == 0;
-                if (e >= 0 && q->kind == MIRROR_WHOLE)
+                if (e >= 0 && r->request->kind == MIRROR_WHOLE)
                         e = mirror_job_send(r->job, is_due ? 1 : MIRROR_SEND_BYTES);
         }
         rq_put_u32(end + 4, r->next);
@@ -217,13 +256,10 @@ static rq_err put_pages(response *r) {
 
 rq_err mirror_respond(mirror_job *j, const mirror_request *request) {
         RQ_CLEANUP(response_done) response r = { .job = j, .request = request };
-        uint8_t head[MIRROR_HEAD_BYTES];
-        rq_err e = mirror_job_begin(j, true, select_content, &r);
+        const rq_err e = mirror_job_begin(j, true, select_content, &r);
         if (e < 0)
                 return e;
-        const bool has_pages = j->head.pages > 0 && request->kind != MIRROR_SUMS;
-        mirror_head_encode(head, &j->head);
-        e = open_zstd(&r, has_pages ? (selected_count(&r) + 1) * j->head.page_size : 0)
-                    ?: put(&r, head, sizeof head, ZSTD_e_continue);
-        return e < 0 ? e : has_pages ? put_pages(&r) : put(&r, r.selected.data, r.selected.size, ZSTD_e_end);
+        if (j->head.pages > 0 && request->kind != MIRROR_SUMS)
+                return put_pages(&r);
+        return open_zstd(&r, 0) ?: put_head(&r) ?: put(&r, r.selected.data, r.selected.size, ZSTD_e_end);
 }

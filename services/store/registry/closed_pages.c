@@ -42,6 +42,7 @@ void closed_pages_keep(slot *s) {
                 return;
         }
         *k = (kept_pages) { .pages = { .number = s->entry.number, .index = d->state.index, .source_id = source.id,
+                                       .written_index = applier_written_index(d->applier),
                                        .database_id = mirror_identity(d), .page_size = (uint32_t) size,
                                        .page_count = (uint32_t) count },
                             .wanted_until_us = source.wanted_until_us };

@@ -7,7 +7,7 @@
 
 typedef struct closed_pages {
         uint64_t number;
-        uint64_t index, source_id; /* these are as the open database would give them */
+        uint64_t index, written_index, source_id; /* these are as the open database would give them */
         rq_uuid database_id;
         uint32_t page_size, page_count;
 } closed_pages;

@@ -44,8 +44,8 @@ static bool is_live(const reads *r, uint64_t number) {
 static uint64_t *watch_word(reads *r, uint64_t number) { return &r->mirrors.watched[number / 64 % WATCH_WORDS]; }
 static uint64_t watch_bit(uint64_t number) { return UINT64_C(1) << number % 64; }
 
-/* Entries of other databases must not end the wait, or the mirror would ask again at once. A repair ends it,
- * since the mirror may have copied wrong pages. */
+/* Entries that cannot change the database don't end the wait. A repair does, since the mirror may have copied wrong
+ * pages. */
 bool read_mirror_is_current(reads *r, read_request *q) {
         if (!is_live(r, q->database) || registry_refuses(r->registry, q->database) ||
             read_is_stalled(r, q->database) || read_has_stale_rights(r, q->job.query))
@@ -59,7 +59,8 @@ bool read_mirror_is_current(reads *r, read_request *q) {
         const uint64_t source = d != NULL ? page_table_source(files_page_table(d->files)).id : closed->source_id;
         q->mirror.source = q->mirror.source ?: source;
         *watch_word(r, q->database) |= watch_bit(q->database);
-        return q->mirror.index == (d != NULL ? d->state.index : closed->index) && q->mirror.source == source;
+        return q->mirror.index >= (d != NULL ? applier_written_index(d->applier) : closed->written_index) &&
+               q->mirror.index <= (d != NULL ? d->state.index : closed->index) && q->mirror.source == source;
 }
 
 void reads_applied(reads *r, uint64_t number) {

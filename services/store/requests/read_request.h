@@ -36,7 +36,7 @@ typedef enum read_wait {
 
 /* Zeros for other reads. */
 typedef struct mirror_read {
-        bool waits;            /* while its database is at this index: */
+        bool waits;            /* while its database is as at this index: */
         uint64_t index;
         uint64_t source;       /* and has the source that it had when the wait began */
         bool has_lane, has_turn;

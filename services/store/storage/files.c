@@ -437,8 +437,9 @@ void files_hold(files *f, bool held) { f->held = held; }
 void files_committed(files *f, const store_state *state) {
         const wal_position at = wal_index_position(vfs_wal_index(f->vfs));
         const bool continues = at.frames >= f->named.frames && memcmp(at.salts, f->named.salts, WAL_SALTS_BYTES) == 0;
-        const uint64_t frames = at.frames - (continues ? f->named.frames : 0);
-        (void) atomic_fetch_add(&f->written_bytes, frames * at.page_size);
+        const uint32_t before = continues ? f->named.frames : 0;
+        (void) atomic_fetch_add(&f->written_bytes, (uint64_t) (at.frames - before) * at.page_size);
+        frame_sums_note_commit(f->live.frames, before, at.frames, state->index);
         history_committed(f->history, state, &at);
         if (!f->held) {
                 publish(f, state, &at);

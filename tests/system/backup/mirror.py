@@ -508,10 +508,11 @@ def answers_that_are_none(c):
                head(7) + struct.pack("<II", 9, 0x98f94189) + bytes(4096) + struct.pack("<II", 0, 9), head(7) + rng.randbytes(9000)]
 
     new = lambda pages, rest: zstd(b"rqMR" + struct.pack("<IQ", 4096, 7) + uuid + struct.pack("<QQII", 1, 12345, pages, 1) + rest)
-    page, end = lambda number, form=0: struct.pack("<IB", number, form) + rng.randbytes(4096), lambda following=0: struct.pack("<II", 0, following)
+    page, end = lambda number: struct.pack("<I", number) + rng.randbytes(4096), lambda following=0: struct.pack("<II", 0, following)
     answers = [(answer, False) for answer in answers] + [(answer, True) for answer in (
         rng.randbytes(500), b"", zstd(b"rqMR"), new(9, b""), new(9, end()), new(9, end(1)), new(9, page(2) + end()), new(9, page(10) + end()),
-        new(9, page(3) + page(2) + end()), new(9, page(2, 7) + end()), new(9, end() + b"more"), new(9, page(2))[:-9])]
+        new(9, page(3) + page(2) + end()), new(9, end() + b"more"), new(9, page(2))[:-9],
+        *(struct.pack("<II", 0x184D2A50, size) + numbers + new(9, page(2) + end()) for size, numbers in ((1, b"\0"), (1, b"\x80"), (99, b"\1" * 99), (1 << 30, b""))))]
 
     class Answer(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
