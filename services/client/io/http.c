@@ -222,7 +222,8 @@ static rq_http_result send_once(http_client *c, transfer *t) {
                 return code;
         }
         answer->sent = !rq_http_was_not_sent(code) && !response.wants_certificate;
-        answer->untrusted = code == RQ_HTTP_UNTRUSTED || code == RQ_HTTP_NO_HANDSHAKE;
+        answer->has_bad_certificate = code == RQ_HTTP_UNTRUSTED;
+        answer->untrusted = answer->has_bad_certificate || code == RQ_HTTP_NO_HANDSHAKE;
         answer->failed_in_tls = answer->untrusted || response.wants_certificate;
         answer->cancelled = code == RQ_HTTP_CANCELED;
         answer->not_http = strstr(response.message, "HTTP/0.9") != NULL; /* libcurl's name for any other protocol */

@@ -64,6 +64,7 @@ typedef struct http_answer {
         long status;            /* 0: there is no answer, and problem says why */
         bool cancelled;         /* by Ctrl-C */
         bool untrusted;         /* without an answer: somebody is there, but with no certificate that counts */
+        bool has_bad_certificate; /* untrusted, and not merely because the handshake broke off */
         bool failed_in_tls;     /* without an answer: untrusted, or the server wants a client certificate */
         bool not_http;          /* without an answer: the server speaks another protocol */
         bool sent;              /* without an answer: whether the node may have got the request */

@@ -111,8 +111,8 @@ static mirror_result explain(mirror *m, const http_answer *answer) {
                                 answer->problem[0] != '\0' ? answer->problem : "the response was truncated");
         if (answer->status == 400)
                 return MIRROR_OTHER_PROTOCOL;
-        return answer->untrusted || (answer->status >= 401 && answer->status <= 404) ? MIRROR_REFUSED
-                                                                                     : MIRROR_UNREACHED;
+        const bool is_refusal = answer->has_bad_certificate || (answer->status >= 401 && answer->status <= 404);
+        return is_refusal ? MIRROR_REFUSED : MIRROR_UNREACHED;
 }
 
 static rq_err take(void *arg, rq_bytes piece) {

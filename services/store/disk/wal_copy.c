@@ -90,8 +90,8 @@ rq_err wal_copy(const live_files *files, const wal_newest *newest, uint64_t inde
                         return r;
                 image_set_save(images, number);
                 const frame_facts frame = frame_sums_get(files->frames, wal_newest_frame(newest, i));
-                r = live_files_write(files, number, page,
-                                     (page_mark) { frame.sum, frame.index ?: index, page_hash(number, page, page_size) });
+                const page_mark mark = { frame.sum, frame.index ?: index, page_hash(number, page, page_size) };
+                r = live_files_write(files, number, page, mark);
                 if (r < 0)
                         return r;
                 pace_wrote(pace, &written, files->io, files->database_fd, (uint64_t) (number - 1) * page_size,

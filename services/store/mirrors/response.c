@@ -1,4 +1,4 @@
-/* Selects the pages that a mirror asks for, and compresses them, against their old versions if the history has those. */
+/* Selects the pages that a mirror asks for, and compresses them against their old versions from the history. */
 #include "mirrors/responses.h"
 
 #include <stdlib.h>
