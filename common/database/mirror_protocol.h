@@ -15,7 +15,8 @@
  *
  * If the request takes deltas, a skippable frame may precede a frame. It has ascending page numbers, each as a LEB128
  * varint of its distance from the one before, or from 0. The next frame is then compressed with these pages, as of the
- * request's index, as its prefix. Page 1 is always blanked (page_hash.h). */
+ * request's index, as its prefix. The first frame, with the head, has none. Page 1 is always blanked
+ * (page_hash.h). */
 #ifndef RQ_DATABASE_MIRROR_PROTOCOL_H
 #define RQ_DATABASE_MIRROR_PROTOCOL_H
 

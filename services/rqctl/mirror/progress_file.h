@@ -15,7 +15,7 @@ typedef struct pass_position {
         uint64_t since; /* 0: all pages. UINT64_MAX: none, which leads to a comparison */
         uint64_t began; /* the lowest index of its responses; 0: there was none */
         uint32_t next;  /* the page at which it continues */
-        bool is_repair; /* a comparison was needed, so deltas aren't trusted */
+        bool is_repair; /* a comparison was needed or a response was garbled, so deltas aren't trusted */
 } pass_position;
 
 typedef struct progress {

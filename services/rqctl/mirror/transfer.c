@@ -71,6 +71,8 @@ static rq_err take_piece(void *arg, rq_bytes piece) {
         const rq_err r = response_reader_take(reader, piece);
         if (r >= 0 || m->verdict != MIRROR_DONE)
                 return r;
+        /* A prefix that differs from the node's can garble page numbers, too, and would do so at each attempt. */
+        m->transfer.pass.is_repair |= r == RQ_EPROTO;
         return r == RQ_EPROTO ? mirror_reject_damage(m) : mirror_reject(m, MIRROR_FAILED_HERE, rq_err_text(r));
 }
 

@@ -222,13 +222,12 @@ static size_t byte_limit(const mirror_request *q) {
         return q->size < MIRROR_CHUNK_MIN ? MIRROR_CHUNK_MIN : q->size < MIRROR_CHUNK_MAX ? q->size : MIRROR_CHUNK_MAX;
 }
 
-/* Starts a frame with the selected page at this position. *ret_end: the position at which the next one starts. */
+/* Starts a frame with the selected page at this position. *ret_end: the position at which the next one starts.
+ * The head is never in a frame with a prefix, because the mirror's pages may differ, and nothing verifies the head. */
 static rq_err begin_frame(response *r, size_t first, size_t *ret_end) {
         const size_t count = selected_count(r), most = MIRROR_PREFIX_MAX / r->job->head.page_size;
         *ret_end = r->base != NULL && count - first > most ? first + most : count;
-        if (first > 0)
-                return put(r, NULL, 0, ZSTD_e_end) ?: put_prefix(r, first, *ret_end);
-        return put_prefix(r, first, *ret_end) ?: put_head(r);
+        return r->base == NULL && first == 0 ? RQ_OK : put(r, NULL, 0, ZSTD_e_end) ?: put_prefix(r, first, *ret_end);
 }
 
 static rq_err put_pages(response *r) {
@@ -237,8 +236,7 @@ static rq_err put_pages(response *r) {
         size_t frame_end = 0;
         r->page = malloc(size);
         open_base(r);
-        rq_err e = r->page == NULL ? RQ_ENOMEM
-                                   : open_zstd(r, 2 * (selected_count(r) + 1) * size) ?: begin_frame(r, 0, &frame_end);
+        rq_err e = r->page == NULL ? RQ_ENOMEM : open_zstd(r, 2 * (selected_count(r) + 1) * size) ?: put_head(r);
         for (size_t i = 0; e >= 0 && i < selected_count(r); i++) {
                 if (r->job->out.size >= limit) {
                         r->next = selected_at(r, i);

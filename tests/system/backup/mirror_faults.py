@@ -149,6 +149,27 @@ def damaged_partial_files(c):
                 device.kill()
 
 
+def deltas_against_other_pages(c):
+    """The node compresses against old pages that the mirror's file doesn't have, as after a wipe or a gap in the history.
+    That garbles whatever matches those pages, including the page numbers in a response."""
+    node = c.node("n1")
+    node.wait_ready()
+    numbers = b"".join(number.to_bytes(8, "little") * 2 for number in range(1, 240))
+    documents.write(node, "CREATE TABLE item(id INTEGER PRIMARY KEY, k, v)", ADD % (100, 1, 1))
+    device = c.device([node])
+    for _ in range(3):
+        device.catch_up(documents.write(node, "UPDATE item SET v = x'%s'" % numbers.hex()))
+        device.kill()
+        with contextlib.closing(sqlite3.connect(device.file, isolation_level=None)) as db:
+            db.execute("UPDATE item SET v = randomblob(length(v))")
+        time.sleep(0.1)     # the history merges states that are less than 20 ms apart
+        index = documents.write(node, "UPDATE item SET v = randomblob(length(v))")
+        device.catch_up(index)
+        c.check(device.index() == index, "the mirror reports index %d, not %d" % (device.index(), index))
+        c.is_equal(device, node)
+        device.kill()
+
+
 class Trial:
     def __init__(self, c):
         self.c, self.rng = c, random.Random(c.args.seed)
@@ -334,4 +355,4 @@ if __name__ == "__main__":
     parser = mirror_devices.arguments(__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--rounds", type=int, default=100, help="each has one fault and two writes")
-    sys.exit(cases.main([damaged_partial_files, random_faults], mirror_devices.Case, parser.parse_args()))
+    sys.exit(cases.main([damaged_partial_files, deltas_against_other_pages, random_faults], mirror_devices.Case, parser.parse_args()))
