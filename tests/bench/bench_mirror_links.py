@@ -32,6 +32,7 @@ ROWS = 100_000
 BASE = "/databases/shop"
 NODES_HOST, RELAY_HOST = cluster_net.SUBNET + str(cluster_net.HUB), cluster_net.SUBNET + "253"
 PATIENCE = 300.0
+HEADER_BYTES = 52   # IPv4, and TCP with timestamps
 HEARTBEAT_S = 55
 MONTH_S = 30 * 86400
 UP_S, DOWN_S, OUTAGES_MAX = 50, 10, 8
@@ -75,10 +76,17 @@ class Deployment:
         self.undo.callback(end, process)
         return process
 
+    def counted(self, group, *names):
+        """The sum of these counters of the mirror's namespace."""
+        text = subprocess.run([*self.network.prefix(0), "cat", "/proc/net/netstat", "/proc/net/snmp"], capture_output=True, text=True, check=True).stdout
+        counters = dict(zip(*(line.split() for line in text.splitlines() if line.startswith(group + ":"))))
+        return sum(int(counters[name]) for name in names)
+
     def carried(self):
-        text = subprocess.run([*self.network.prefix(0), "cat", "/proc/net/netstat"], capture_output=True, text=True, check=True).stdout
-        counters = dict(zip(*(line.split() for line in text.splitlines() if line.startswith("IpExt:"))))
-        return int(counters["InOctets"]) + int(counters["OutOctets"])
+        return self.counted("IpExt", "InOctets", "OutOctets")
+
+    def payload(self):
+        return self.carried() - HEADER_BYTES * self.counted("Tcp", "InSegs", "OutSegs")
 
     def cost(self, file, action):
         """The bytes until the file has the log index that the action returns, and the mirror has begun its next wait."""
@@ -141,10 +149,11 @@ def updates(d):
         end(mirror)
         index = documents.scatter(leader, rng, 1440, ROWS, base=BASE, client=client)
         serving, other = other, serving
-        before = d.carried()
+        before, payload = d.carried(), d.payload()
         mirror = d.mirror(file, serving)
         d.cost(file, lambda: index)
         figures["1,440 writes from another node%s, MB" % history] = (d.carried() - before) / 1e6
+        figures["the same%s, less IP and TCP headers, MB" % history] = (d.payload() - payload) / 1e6
 
         for what, change in (("", "revision = revision + 1"), (" that makes them longer", "body = json_set(body, '$.%s', 1)" % method)):
             figures["an update of 5%% of the rows%s%s, MB" % (what, history)] = d.cost(

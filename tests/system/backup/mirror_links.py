@@ -127,19 +127,9 @@ def restart(node, end):
     node.wait_ready(LONG)
 
 
-def checkpoint(c, base=""):
-    """A node that has had no mirror dates each page by the checkpoint that wrote it, so it also sends what changed between
-    the previous checkpoint and the mirror's index. In a database this small, that would be all changes."""
-    for node in c.nodes:
-        if node.root.poll() is None:
-            query(node, "SELECT 1 FROM doc LIMIT 1", "linearizable", base=base)
-            ask(node, "POST", "/snapshot")
-
-
 def misses_writes(c, device, node, what, limit, event=lambda: None, serving=None, base=""):
     """The mirror is offline during some writes and the event. It then catches up from `serving`."""
     device.kill()
-    checkpoint(c, base)
     time.sleep(0.1)         # the history merges states that are less than 20 ms apart
     index = documents.scatter(node, random.Random(what), WRITES, ROWS, base=base)
     event()
@@ -168,7 +158,6 @@ def updates_stay_incremental(c, has_history=True):
     misses_writes(c, device, second, "deletes and a move to another node", limit, serving=third)
 
     device.kill()
-    checkpoint(c)
     leader = led(nodes)
     others = [node for node in nodes if node is not leader]
     device.nodes = [leader, *others]
@@ -270,10 +259,11 @@ def idle_mirrors_are_silent(c):
     ask(node, "PUT", "/databases/shop")
     for device in devices:
         device.catch_up(documents.write(node, "CREATE TABLE t(v)", base=device.base()))
-    for number, (idle, busy) in enumerate((devices[::-1],)):
+    for number, (idle, busy) in enumerate((devices, devices[::-1])):
         idle.wait(documents.write(node, "INSERT INTO t VALUES(1)", base=idle.base()))
         begin, before = time.monotonic(), len(idle.requests)
         ask(node, "PUT", "/databases/new%d" % number)
+        ask(node, "POST", "/consistency")   # which appends entries to every database
         for _ in range(25):
             busy.wait(documents.write(node, "INSERT INTO t VALUES(1)", base=busy.base()))
             time.sleep(0.1)
