@@ -99,17 +99,19 @@ static rq_err put_question(rq_buf *out, rq_bytes sums) {
         return message_put_export(out, RQ__EXPORT__CONTENT_PAGES, &pages.base);
 }
 
-/* The audit journal gets who begins a copy, and not each of its chunks and updates. */
+/* The audit journal gets who begins a copy, and not each of its chunks and updates. A client can ask for all pages in
+ * other ways too, so it also gets each mirror's first request. */
 static rq_err take_request(exchange *ex, mirror_request request) {
         RQ_CLEANUP(rq_buf_done) rq_buf encoded = {0};
-        if (request.index != 0 || request.first != 1)
-                http_conn_unwatch(ex->conn);
+        pages_request *own = exchange_own(ex);
         if (request.kind == MIRROR_CHUNK)
                 request.size = grant_chunk(ex, request.size);
         ex->op->waits_for_news = request.waits;
-        ((pages_request *) exchange_own(ex))->is_partial = !request.waits;
+        own->is_partial = !request.waits;
         record(ex, request.index == 0 ? MIRROR_FIRST_COPY : request.waits ? MIRROR_CURRENT : MIRROR_CATCHING_UP,
                request.index);
+        if (own->visit.is_known && (request.index != 0 || request.first != 1))
+                http_conn_unwatch(ex->conn);
         const rq_err r = mirror_request_encode(&request, &encoded);
         return r < 0 ? r : put_question(&ex->op->more, rq_buf_bytes(&encoded));
 }

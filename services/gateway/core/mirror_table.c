@@ -179,8 +179,9 @@ mirror_visit mirror_table_begin(mirror_table *t, const mirror_row *request, uint
         if (d == NULL)
                 return (mirror_visit) {0};
         d->visits++;
-        const mirror_visit visit = { .database = d->number, .key = key, .serial = ++t->serial };
-        entry *e = rq_table_get(&t->by_key, key) ?: add_entry(t, d, key);
+        entry *e = rq_table_get(&t->by_key, key);
+        const mirror_visit visit = { .database = d->number, .key = key, .serial = ++t->serial, .is_known = e != NULL };
+        e = e ?: add_entry(t, d, key);
         if (e == NULL || e->database != d)
                 return visit;
         if (set_labels(e, request) < 0) {

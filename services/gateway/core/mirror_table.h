@@ -60,7 +60,10 @@ typedef struct mirror_table {
 } mirror_table;
 
 /* Identifies a request in progress. {0}: it is not recorded. */
-typedef struct mirror_visit { uint64_t database, key, serial; } mirror_visit;
+typedef struct mirror_visit {
+        uint64_t database, key, serial;
+        bool is_known; /* the table had this mirror already */
+} mirror_visit;
 
 typedef struct mirror_outcome {
         bool was_current;    /* it has waited, and the database has not changed */

@@ -7,7 +7,10 @@
 #include "mirrors/responses.h"
 #include "registry/closed_pages.h"
 
-enum { SHARED_BYTES_MAX = 4 * 1024 * 1024 }; /* in the gateway's link. Further mirrors share a later job's response */
+enum {
+        LINK_BYTES_MAX = 4 * 1024 * 1024, /* while the gateway's link queues so much, mirrors stay in their lanes */
+        LINK_PAUSE_US  = 2000,
+};
 
 static const struct { uint32_t jobs, jobs_per_database; } lane_limits[MIRROR_LANES] = {
         [LANE_UPDATE] = { MIRROR_UPDATES_MAX, MIRROR_UPDATES_MAX / 2 },
@@ -18,7 +21,6 @@ static const struct { uint32_t jobs, jobs_per_database; } lane_limits[MIRROR_LAN
 static read_request *of_node(rq_list *node) { return RQ_LIST_ENTRY(node, read_request, wait.by_index); }
 static wait_applied *queue_of(reads *r, mirror_lane lane) { return &r->waits[WAIT_LANE + lane]; }
 
-/* A follower of 0.6 has no lane: its response is small as a rule, but has no bound. */
 void read_note_mirror(read_request *q) {
         static const mirror_lane lanes[MIRROR_KINDS] = { [MIRROR_UPDATE] = LANE_UPDATE, [MIRROR_CHUNK] = LANE_CHUNK,
                                                          [MIRROR_WHOLE] = LANE_WHOLE, [MIRROR_SUMS] = LANE_CHUNK };
@@ -29,7 +31,7 @@ void read_note_mirror(read_request *q) {
                 q->mirror = (mirror_read) { .has_lane = true, .lane = lanes[asked.kind], .waits = asked.waits,
                                             .index = asked.index };
         else if (page_question_decode(body, &question))
-                q->mirror = (mirror_read) { .has_lane = !question.follows, .lane = LANE_WHOLE,
+                q->mirror = (mirror_read) { .has_lane = true, .lane = question.follows ? LANE_UPDATE : LANE_WHOLE,
                                             .waits = question.follows && q->job.query->min_index > question.index,
                                             .index = question.index };
 }
@@ -108,6 +110,10 @@ bool read_confirm_mirror(reads *r, read_request *q) {
 
 /* --- lanes ------------------------------------------------------------------------------------- */
 
+static bool is_congested(const read_request *q) {
+        return ipc_link_queued_bytes(q->base.gateway->link) >= LINK_BYTES_MAX;
+}
+
 static bool has_place(const reads *r, const read_request *q) {
         const mirror_lane lane = q->mirror.lane;
         uint32_t jobs = 0, own = 0;
@@ -138,12 +144,12 @@ static uint64_t round_of(const wait_applied *queue, uint64_t number) {
 bool read_mirror_queues(reads *r, read_request *q, const database *d, uint64_t deadline_us) {
         wait_applied *queue = queue_of(r, q->mirror.lane);
         const bool has_turn = RQ_TAKE(q->mirror.has_turn, false);
-        if ((has_turn || queue->count == 0) && has_place(r, q))
+        if ((has_turn || queue->count == 0) && has_place(r, q) && !is_congested(q))
                 return false;
         q->mirror.needed_index = d->state.index;
         wait_applied_add(queue, &q->wait, round_of(queue, q->database), deadline_us);
         if (has_place(r, q))
-                rq_task_post(&r->mirrors.admit);
+                rq_timer_set(&r->mirrors.admit, 0);
         return true;
 }
 
@@ -155,9 +161,10 @@ void read_mirror_runs(reads *r, read_request *q) {
 void read_mirror_has_run(reads *r, read_request *q) {
         if (!q->mirror.has_lane)
                 return;
+        q->mirror.has_lane = false;
         exchange_place(r, q->mirror.lane, q, NULL);
         if (queue_of(r, q->mirror.lane)->count > 0)
-                rq_task_post(&r->mirrors.admit);
+                rq_timer_set(&r->mirrors.admit, 0);
 }
 
 static read_request *next_to_admit(reads *r, mirror_lane lane) {
@@ -172,6 +179,10 @@ void reads_admit_mirrors(void *arg) {
         reads *r = arg;
         for (mirror_lane lane = 0; lane < MIRROR_LANES; lane++) {
                 for (read_request *q; (q = next_to_admit(r, lane)) != NULL;) {
+                        if (is_congested(q)) {
+                                rq_timer_set(&r->mirrors.admit, LINK_PAUSE_US);
+                                break;
+                        }
                         wait_applied_remove(q->wait.in, &q->wait);
                         q->mirror.has_turn = true;
                         (void) read_advance(r, q, q->wait.deadline_us);
@@ -179,16 +190,13 @@ void reads_admit_mirrors(void *arg) {
         }
 }
 
-void read_share_response(reads *r, const read_request *q, read_event *e) {
-        if (!q->mirror.has_lane || q->mirror.lane == LANE_WHOLE || e->kind != READ_LAST)
-                return;
+static void share_response(reads *r, const read_request *q, read_event *e) {
         wait_applied *queue = queue_of(r, q->mirror.lane);
         const rq_bytes body = request_mirror_body(q->job.query);
         for (rq_list *node = queue->by_index.next, *next; node != &queue->by_index; node = next) {
                 read_request *other = of_node(node);
                 next = node->next;
-                if (other->database != q->database || other->mirror.needed_index > e->index ||
-                    ipc_link_queued_bytes(other->base.gateway->link) >= SHARED_BYTES_MAX ||
+                if (other->database != q->database || other->mirror.needed_index > e->index || is_congested(other) ||
                     !rq_bytes_equal(request_mirror_body(other->job.query), body) ||
                     read_has_stale_rights(r, other->job.query))
                         continue;
@@ -197,4 +205,14 @@ void read_share_response(reads *r, const read_request *q, read_event *e) {
                 r->stats.started++;
                 read_free(r, other);
         }
+}
+
+/* An update for a mirror of 0.6 has no bound. One in pieces may wait for its client, so it leaves the lane. */
+void read_mirror_event(reads *r, read_request *q, read_event *e) {
+        if (!q->mirror.has_lane || q->mirror.lane == LANE_WHOLE)
+                return;
+        if (e->kind == READ_PIECE)
+                read_mirror_has_run(r, q);
+        else if (e->kind == READ_LAST)
+                share_response(r, q, e);
 }

@@ -95,7 +95,7 @@ struct reads {
                 uint64_t watched[WATCH_WORDS]; /* a bit for each database that mirrors wait for. Some share one */
                 bool has_news;                 /* one of them has applied something */
                 const read_request *running[MIRROR_LANES][MIRROR_WHOLES_MAX];
-                rq_task admit;
+                rq_timer admit;
         } mirrors;
 
         rq_histogram took;           /* reads, from their arrival to the end of their answer */
@@ -143,7 +143,7 @@ bool read_mirror_queues(reads *r, read_request *q, const database *d, uint64_t d
 void read_mirror_runs(reads *r, read_request *q);
 void read_mirror_has_run(reads *r, read_request *q);
 void reads_admit_mirrors(void *arg);
-void read_share_response(reads *r, const read_request *q, read_event *e); /* with equal requests in its lane */
+void read_mirror_event(reads *r, read_request *q, read_event *e); /* equal requests in its lane get its response too */
 
 /* read_archives.c */
 bool read_begin_archive(reads *r, read_request *q, uint64_t deadline_us);

@@ -328,7 +328,7 @@ static void on_events(void *arg) {
                 const bool continues = q->archive != NULL && e->kind == READ_LAST && q->base.gateway != NULL;
                 if (q->base.gateway != NULL && !continues)
                         read_send_event(r, q, e);
-                read_share_response(r, q, e);
+                read_mirror_event(r, q, e);
                 if (continues) {
                         leave_pool(r, q);
                         read_continue_archive(r, q, NULL, q->job.archive->is_damaged);
@@ -360,7 +360,7 @@ rq_err reads_new(rq_loop *loop, router *databases, uint32_t threads_max, reads *
         if (e >= 0)
                 e = rq_task_init(&r->turn_end, loop, on_turn_end, r);
         if (e >= 0)
-                e = rq_task_init(&r->mirrors.admit, loop, reads_admit_mirrors, r);
+                e = rq_timer_init(&r->mirrors.admit, loop, reads_admit_mirrors, r);
         if (e >= 0)
                 e = rq_background_new(loop, "rq-decoder", &r->decoder);
         if (e >= 0)
@@ -420,7 +420,7 @@ reads *reads_free(reads *r) {
         rq_timer_done(&r->deadlines);
         rq_timer_done(&r->tend);
         rq_task_done(&r->turn_end);
-        rq_task_done(&r->mirrors.admit);
+        rq_timer_done(&r->mirrors.admit);
         if (r->wake.fd >= 0)
                 rq_wake_done(&r->wake);
         free(r);

@@ -277,7 +277,24 @@ def a_large_write_reaches_a_fleet(c):
     admin.sql("INSERT INTO t VALUES(randomblob(900000))")
     outcomes = collections.Counter((r.status, len(r.body) < 500_000) for r in (w.response() for w in waits))
     c.check(list(outcomes) == [(200, True)], f"each gets the beginning of the update: {outcomes}")
+    copy = Copy(admin)
+    waits = [copy.wait_0_6(admin) for _ in range(c.args.mirrors)]
+    admin.sql("INSERT INTO t VALUES(randomblob(200000))")
+    outcomes = collections.Counter((r.status, len(r.body) > 200_000) for r in (w.response() for w in waits))
+    c.check(list(outcomes) == [(200, True)], f"each mirror of 0.6 gets the whole update: {outcomes}")
     c.check("Lost the connection" not in admin.node.log(), "the link between the store and the gateway broke")
+
+
+def the_journal_names_each_mirror_once(c):
+    """Also one that claims to have a file already."""
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    device = admin.member("device", grant("select,backup"))
+    for name in ("one", "one", "one", "two"):
+        c.check(Sent(device, f"mirror={name}", request(UPDATE, 1)).response().status == 200, "an update")
+    told = lambda: re.findall(r"device requested POST \S*/db/pages", admin.node.log())
+    wait_for("both mirrors in the journal", LONG, lambda: len(told()) >= 2)
+    c.check(len(told()) == 2, f"updates are in the journal: {told()}")
 
 
 def slow_mirrors_get_smaller_chunks(c):
@@ -300,7 +317,8 @@ def slow_mirrors_get_smaller_chunks(c):
 
 
 TESTS = [the_operator_sees_the_fleet, an_owner_sees_only_its_own, lost_access_ends_a_wait, a_node_without_a_leader_ends_waits,
-         the_proxy_moves_a_wait, thousands_leave_others_their_share, a_large_write_reaches_a_fleet, slow_mirrors_get_smaller_chunks]
+         the_proxy_moves_a_wait, thousands_leave_others_their_share, a_large_write_reaches_a_fleet, slow_mirrors_get_smaller_chunks,
+         the_journal_names_each_mirror_once]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)
