@@ -152,6 +152,7 @@ static rq_err put_prefix(response *r, size_t first, size_t end) {
                 p = wire_put_varint(p, number - before);
                 before = number;
         }
+        (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_checksumFlag, 0); /* wrong pages need no new connection */
         if (r->prefix.size == 0)
                 return RQ_OK;
         rq_put_u32(list, ZSTD_MAGIC_SKIPPABLE_START);
@@ -175,6 +176,7 @@ static rq_err open_zstd(response *r, size_t bytes) {
         if (r->zstd == NULL)
                 return RQ_ENOMEM;
         (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_compressionLevel, level);
+        (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_checksumFlag, 1); /* the digest doesn't cover the head */
         (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_windowLog, window_log);
         (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_hashLog, hash_log);
         (void) ZSTD_CCtx_setParameter(r->zstd, ZSTD_c_chainLog, hash_log - 1);
@@ -223,7 +225,7 @@ static size_t byte_limit(const mirror_request *q) {
 }
 
 /* Starts a frame with the selected page at this position. *ret_end: the position at which the next one starts.
- * The head is never in a frame with a prefix, because the mirror's pages may differ, and nothing verifies the head. */
+ * The head is never in a frame with a prefix, because the mirror's pages may differ. */
 static rq_err begin_frame(response *r, size_t first, size_t *ret_end) {
         const size_t count = selected_count(r), most = MIRROR_PREFIX_MAX / r->job->head.page_size;
         *ret_end = r->base != NULL && count - first > most ? first + most : count;
