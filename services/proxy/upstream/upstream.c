@@ -529,14 +529,9 @@ static void close_older(rq_list *list, uint64_t before_us) {
 }
 
 void upstream_pool_close_idle(upstream_pool *pool, uint64_t before_us) {
-        close_older(&pool->idle, before_us);
+        const uint64_t now_us = rq_clock_mono_us(),
+                       surplus_us = pool->idle_count > IDLE_MAX && now_us > SURPLUS_US ? now_us - SURPLUS_US : 0;
+        close_older(&pool->idle, surplus_us > before_us ? surplus_us : before_us);
         close_older(&pool->opening, before_us);
-        while (pool->idle_count > IDLE_MAX) {
-                upstream *oldest = RQ_LIST_ENTRY(pool->idle.next, upstream, entry);
-                if (rq_clock_mono_us() - oldest->listed_us < SURPLUS_US)
-                        break;
-                unlist(oldest);
-                destroy(oldest);
-        }
         serve_soon(pool);
 }

@@ -330,9 +330,10 @@ rq_err page_sums_save(page_sums *s, sums_state *ret_state) {
                 const uint32_t page = s->recent[i];
                 if (page > s->pages)
                         continue;
+                const group *g = find_group(s, (page - 1) / GROUP_PAGES);
+                rq_assert(g != NULL);
                 ret_state->recent[ret_state->count].page = page;
-                ret_state->recent[ret_state->count++].mark =
-                        page_mark_get(find_group(s, (page - 1) / GROUP_PAGES)->marks[(page - 1) % GROUP_PAGES]);
+                ret_state->recent[ret_state->count++].mark = page_mark_get(g->marks[(page - 1) % GROUP_PAGES]);
         }
         page_sums_unlock(s);
         return r;
