@@ -34,6 +34,7 @@ enum {
         MIRROR_LIST_BYTES    = 8, /* before the numbers in a skippable frame */
         MIRROR_END_BYTES     = 8,
 
+        MIRROR_NO_SOURCE  = 2, /* a request for it gets only the head: all sources are odd */
         MIRROR_RANGES_MAX = 1024,
         MIRROR_GROUPS_MAX = 32768,
         MIRROR_CHUNK_MIN  = 32 * 1024,

@@ -76,7 +76,7 @@ const task_option option_table[] = {
         { { "mirror" }, "--once", "exit when the file is up to date" },
         { { "mirror" }, "--replace", "overwrite a file that is not a mirror of this cluster" },
         { { "mirror" }, "--interval TIME", "least time between updates; more saves traffic (default: 10ms)" },
-        { { "mirror" }, "--heartbeat TIME", "time between requests while nothing changes (default: 55s)" },
+        { { "mirror" }, "--heartbeat TIME", "time between requests while nothing changes, 1s to 1h (default: 55s)" },
         { { "mirror" }, "--name NAME", "how the nodes list this mirror (default: host and file)" },
         { { "bench" }, "--connections N", "concurrent requests (default: 16)" },
         { { "bench" }, "--seconds N", "duration of each workload (default: 10)" },

@@ -35,6 +35,7 @@ typedef struct http_client {
         const char *refusal;               /* why no request may be sent, or NULL */
         const char *user, *password;       /* or NULL */
         const char *token;                 /* shown instead of them, or NULL */
+        const char *token_file;            /* that it was read from, or NULL */
         char view[80];                     /* a parameter for all requests about data, as as_of=12; "": none */
         long timeout_ms;                   /* of a request for data; 0: as long as the node takes */
 } http_client;

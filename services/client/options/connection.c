@@ -298,6 +298,7 @@ static rq_err choose_token(session *s, const wanted *w) {
                 return RQ_EINVAL;
         }
         s->http.token = token;
+        s->http.token_file = w->token_file;
         return RQ_OK;
 }
 

@@ -107,7 +107,7 @@ static rq_err take_request(exchange *ex, mirror_request request) {
         if (request.kind == MIRROR_CHUNK)
                 request.size = grant_chunk(ex, request.size);
         ex->op->waits_for_news = request.waits;
-        own->is_partial = !request.waits;
+        own->is_partial = !request.waits || request.source != 0;
         record(ex, request.index == 0 ? MIRROR_FIRST_COPY : request.waits ? MIRROR_CURRENT : MIRROR_CATCHING_UP,
                request.index);
         if (own->visit.is_known && (request.index != 0 || request.first != 1))

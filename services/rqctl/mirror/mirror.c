@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
-#include <time.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/checksum.h"
@@ -21,6 +21,7 @@ enum {
         REFUSED_US_MAX    = 600 * SECOND_US, /* these attempts get through, so they cost traffic */
         FAILED_HERE_US    = 10 * SECOND_US,
         CLOCK_STEP_US     = 5 * SECOND_US,
+        LONG_INTERVAL_US  = 5 * SECOND_US,
         WAITS_TO_VERIFY   = 60,              /* silent waits in a row, after which the digest is checked again */
         HOST_NAME_BYTES   = 48,
 };
@@ -32,6 +33,9 @@ static void mirror_done(mirror *m) {
         page_set_done(&m->transfer.wanted);
         mirror_state_done(&m->state);
         rq_buf_done(&m->name);
+        if (m->token != NULL)
+                m->c->s.http.token = NULL;
+        free(m->token);
 }
 
 /* Devices of a fleet often share their host name, so the default name ends with a hash of the machine and the path. */
@@ -52,16 +56,39 @@ static rq_err make_name(mirror *m) {
         return rq_url_escape(&m->name, rq_bytes_text(name));
 }
 
+/* Returns whether the file has another token now. A pipe cannot be read again. */
+static bool reload_token(mirror *m) {
+        http_client *http = &m->c->s.http;
+        RQ_CLEANUP(rq_freep) char *line = NULL;
+        struct stat st;
+        size_t capacity = 0, size = 0;
+        if (http->token_file == NULL || stat(http->token_file, &st) < 0 || !S_ISREG(st.st_mode))
+                return false;
+        FILE *file = fopen(http->token_file, "re");
+        if (file == NULL)
+                return false;
+        const bool has_line = getline(&line, &capacity, file) > 0;
+        (void) fclose(file);
+        while (has_line && line[size] > ' ' && line[size] < 0x7f)
+                size++;
+        if (size == 0 || rq_bytes_equal(rq_bytes_of(line, size), rq_bytes_text(http->token)))
+                return false;
+        line[size] = '\0';
+        free(m->token);
+        http->token = m->token = RQ_TAKE(line, NULL);
+        return true;
+}
+
 /* --- pauses ------------------------------------------------------------------------------------ */
 
 static uint64_t clock_offset_us(void) { return rq_clock_wall_us() - rq_clock_mono_us(); }
 
-static bool is_foreign(const mirror *m) {
+static bool is_foreign(mirror *m) {
         return m->staging != NULL && staging_file(m->staging) != NULL && page_file_is_foreign(staging_file(m->staging));
 }
 
-/* Ends early if the clock is set, since TLS may work then, or with `looks` if another program writes to the file. */
-static void pause_until(const mirror *m, uint64_t until_us, bool looks) {
+/* Ends early if the clock is set, since TLS may work then, or if `ends` says so. It is asked each second. */
+static void pause_until(mirror *m, uint64_t until_us, bool (*ends)(mirror *m)) {
         const uint64_t offset_us = clock_offset_us();
         for (uint64_t now_us; (now_us = rq_clock_mono_us()) < until_us && !http_cancelled;) {
                 if (until_us - now_us < SECOND_US) {
@@ -69,7 +96,7 @@ static void pause_until(const mirror *m, uint64_t until_us, bool looks) {
                         return;
                 }
                 (void) sleep(1);
-                if (llabs((long long) (clock_offset_us() - offset_us)) > CLOCK_STEP_US || (looks && is_foreign(m)))
+                if (llabs((long long) (clock_offset_us() - offset_us)) > CLOCK_STEP_US || ends(m))
                         return;
         }
 }
@@ -153,15 +180,17 @@ typedef struct outage {
 static void back_off(mirror *m, mirror_result failure, outage *o) {
         const uint64_t now_us = rq_clock_mono_us();
         http_client *http = &m->c->s.http;
+        if (reload_token(m))
+                return;
         if (RQ_TAKE(m->has_advanced, false) && failure == MIRROR_UNREACHED)
                 o->since_us = 0;
         if (strcmp(o->told, m->problem) != 0 && (o->since_us != 0 || failure != MIRROR_UNREACHED)) {
-                (void) fprintf(stderr, "%s\n", m->problem);
+                (void) fprintf(stderr, "%s (retrying)\n", m->problem);
                 memcpy(o->told, m->problem, sizeof o->told);
         }
         o->since_us = o->since_us ?: now_us;
         http->host = (http->host + 1) % http->host_count;
-        pause_until(m, now_us + retry_us(failure, now_us - o->since_us), false);
+        pause_until(m, now_us + retry_us(failure, now_us - o->since_us), reload_token);
 }
 
 /* Keeps the file up to date until the process is ended. A wait compares only indexes, so the first request after a
@@ -180,7 +209,9 @@ static void keep(mirror *m) {
                 }
                 if (r == MIRROR_NO_NEWS) {
                         waits_left -= waits_left > 0;
-                        pause_until(m, began_us + retry_us(r, 0), false); /* a stopping node ends waits at once */
+                        if (rq_clock_mono_us() - began_us >= m->c->mirror.heartbeat_us / 2)
+                                mirror_state_confirm(&m->state);
+                        pause_until(m, began_us + retry_us(r, 0), is_foreign); /* a stopping node ends waits at once */
                         continue;
                 }
                 if (RQ_TAKE(was_foreign, false))
@@ -193,7 +224,9 @@ static void keep(mirror *m) {
                 m->has_advanced = false;
                 waits_left = WAITS_TO_VERIFY;
                 wait_for_readers(m);
-                pause_until(m, rq_clock_mono_us() + m->c->mirror.interval_us, true);
+                if (m->c->mirror.interval_us >= LONG_INTERVAL_US && !m->was_one_wait)
+                        transfer_report(m);
+                pause_until(m, rq_clock_mono_us() + m->c->mirror.interval_us, is_foreign);
         }
 }
 
@@ -205,10 +238,12 @@ static void update_once(mirror *m) {
                 m->has_advanced = false;
                 r = update(m, false, &was_foreign);
         } while (r == MIRROR_UNREACHED && m->has_advanced && !http_cancelled);
-        if (r == MIRROR_DONE)
-                tell(m);
-        else
+        if (r != MIRROR_DONE) {
                 session_error(&m->c->s, "%s", m->problem);
+                return;
+        }
+        tell(m);
+        transfer_report(m);
 }
 
 void control_mirror(control *c, int count, char **words) {

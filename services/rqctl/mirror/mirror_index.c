@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "mirror/mirror_state.h"
@@ -25,7 +26,8 @@ static bool read_state(control *c, const char *path, mirror_state *state, bool *
         else if (mirror_state_is_kept(path))
                 session_error(&c->s, "%s: the first copy is incomplete", path);
         else
-                session_error(&c->s, "%s: not a file created by rqctl mirror", path);
+                session_error(&c->s, "%s: %s", path,
+                              access(path, F_OK) < 0 ? strerror(errno) : "not a file created by rqctl mirror");
         return false;
 }
 
@@ -50,7 +52,10 @@ void control_mirror_wait(control *c, int count, char **words) {
                         return;
                 }
                 if (http_cancelled || rq_clock_mono_us() >= until_us) {
-                        session_error(&c->s, "%s is at index %" PRIu64 ": is rqctl mirror running?", path, state.index);
+                        session_error(&c->s, "%s is at index %" PRIu64 ": %s", path, state.index,
+                                      mirror_state_is_kept(path)
+                                              ? "was the write to its database? If so, see the log of rqctl mirror"
+                                              : "rqctl mirror is not running");
                         return;
                 }
                 (void) nanosleep(&(struct timespec) { .tv_nsec = LOOK_MS * 1000000L }, NULL);
@@ -64,12 +69,17 @@ void control_mirror_status(control *c, int count, char **words) {
         if (!read_state(c, words[1], &state, &current))
                 return;
         const bool runs = mirror_state_is_kept(words[1]);
+        const int64_t age_s = (int64_t) time(NULL) - state.confirmed_s, shown_s = age_s > 0 ? age_s : 0;
         if (c->s.style.form == ROWS_JSON)
-                (void) fprintf(c->s.out, "{\"index\":%" PRIu64 ",\"running\":%s,\"database\":\"%s\"}\n", state.index,
-                               runs ? "true" : "false", state.database);
+                (void) fprintf(c->s.out,
+                               "{\"index\":%" PRIu64 ",\"running\":%s,\"database\":\"%s\","
+                               "\"confirmed_seconds_ago\":%" PRId64 "}\n",
+                               state.index, runs ? "true" : "false", state.database, shown_s);
         else
-                control_done(c, "%s is at index %" PRIu64 ", and %s.", words[1], state.index,
+                control_done(c, "%s is at index %" PRIu64 ", and %s. A node last confirmed it %" PRId64 " s ago.",
+                             words[1], state.index,
                              runs      ? "rqctl mirror keeps it up to date, unless its log reports a problem"
                              : current ? "nothing keeps it up to date: rqctl mirror is not running"
-                                       : "may be older: the machine has restarted, and rqctl mirror is not running");
+                                       : "may be older: the machine has restarted, and rqctl mirror is not running",
+                             shown_s);
 }

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
@@ -81,6 +82,8 @@ bool mirror_state_write(mirror_state *s, const rq_uuid *database, uint64_t index
                (!syncs || fdatasync(s->fd) == 0);
 }
 
+void mirror_state_confirm(const mirror_state *s) { (void) futimens(s->fd, NULL); }
+
 void mirror_state_done(mirror_state *s) {
         RQ_CLEANUP(rq_freep) char *path = s->fd >= 0 && s->database[0] == '\0' ? path_beside(s->file) : NULL;
         if (path != NULL)
@@ -97,9 +100,11 @@ bool mirror_state_is_kept(const char *file) {
 bool mirror_state_read(const char *file, mirror_state *ret_state, bool *ret_current) {
         RQ_CLEANUP(rq_closep) int fd = open_beside(file, O_RDONLY);
         char boot[RQ_UUID_TEXT_BYTES];
+        struct stat st;
         *ret_state = (mirror_state) { .fd = -1 };
-        if (fd < 0 || !parse(fd, ret_state, ret_current))
+        if (fd < 0 || !parse(fd, ret_state, ret_current) || fstat(fd, &st) < 0)
                 return false;
+        ret_state->confirmed_s = st.st_mtime;
         read_boot(boot);
         *ret_current = *ret_current && strcmp(boot, ret_state->boot) == 0;
         return true;

@@ -6,7 +6,8 @@
  *   index 00000000000000004711
  *   again 00000000000000004711
  * The file has all entries of the log up to the index if both numbers are the same, and the machine wasn't started anew
- * since. After a start the file may be older until the mirror has run. */
+ * since. After a start the file may be older until the mirror has run. The time of its last modification is when a node
+ * last confirmed the index. */
 #ifndef RQ_RQCTL_MIRROR_MIRROR_STATE_H
 #define RQ_RQCTL_MIRROR_MIRROR_STATE_H
 
@@ -21,11 +22,13 @@ typedef struct mirror_state {
         char database[RQ_UUID_TEXT_BYTES]; /* "": the file belongs to no mirror */
         char boot[RQ_UUID_TEXT_BYTES];
         uint64_t index;
+        int64_t confirmed_s;    /* of mirror_state_read(): the time of its modification, in seconds since 1970 */
 } mirror_state;
 
 /* Opens it to write, for one process at a time. False: errno says why; EAGAIN: another process has it. */
 bool mirror_state_open(mirror_state *s, const char *file);
 bool mirror_state_write(mirror_state *s, const rq_uuid *database, uint64_t index, bool syncs);
+void mirror_state_confirm(const mirror_state *s); /* the index is still the database's */
 void mirror_state_done(mirror_state *s); /* deletes it if nothing was ever written to it */
 
 /* Reads it as programs do. False: there is none. *ret_current: the index counts. */

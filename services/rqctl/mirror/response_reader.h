@@ -17,6 +17,7 @@ typedef struct response_reader {
         mirror_head head;
         bool has_head, is_complete;
         uint32_t next; /* of a complete response with pages: where the next request continues */
+        uint32_t last_page;
         uint64_t wire_bytes;
 
         /* Private. */
@@ -24,7 +25,6 @@ typedef struct response_reader {
         rq_buf packed, plain; /* what wasn't taken yet */
         rq_buf prefix;
         bool is_in_frame;
-        uint32_t last_page;
         size_t range;    /* of the request: the next one */
         page_range rest; /* of the one before */
 } response_reader;

@@ -34,12 +34,14 @@ static bool is_of_database(const mirror *m, const rq_uuid *database_id) {
 }
 
 rq_err mirror_accept(mirror *m, const rq_uuid *database_id, uint32_t page_size) {
+        m->has_rejected = true;
         if (m->state.database[0] != '\0' && !m->c->replace && !is_of_database(m, database_id))
                 return mirror_reject(m, MIRROR_REFUSED,
                                      "the file mirrors another database, or another cluster: --replace overwrites it");
-        return staging_set_page_size(m->staging, page_size)
-                       ? RQ_OK
-                       : mirror_reject(m, MIRROR_REFUSED, staging_problem(m->staging));
+        if (!staging_set_page_size(m->staging, page_size))
+                return mirror_reject(m, MIRROR_REFUSED, staging_problem(m->staging));
+        m->has_rejected = false;
+        return RQ_OK;
 }
 
 static rq_err save_if_due(mirror *m) {
@@ -93,6 +95,18 @@ static bool continues(void *arg, const rq_http_progress *moved) {
         return m->verdict == MIRROR_DONE && save_if_due(m) >= 0;
 }
 
+static void explain_denial(mirror *m, const http_answer *answer, int body_size) {
+        const http_client *http = &m->c->s.http;
+        const char *remedy = http->token == NULL && http->user == NULL ? ": pass --user NAME or --token-file FILE"
+                             : http->database.name[0] == '\0'          ? ". For a named database, pass --database NAME"
+                                                                       : "";
+        (void) snprintf(m->problem, sizeof m->problem,
+                        "%s: %.*s%s%s%s(%ld). A mirror needs valid credentials with the backup permission%s", m->path,
+                        body_size, body_size > 0 ? (const char *) answer->body.data : "",
+                        body_size > 0 ? answer->reason[0] != '\0' ? "; " : " " : "access denied ", answer->reason,
+                        answer->reason[0] != '\0' ? " " : "", answer->status, remedy);
+}
+
 static mirror_result explain(mirror *m, const http_answer *answer) {
         int size = (int) answer->body.size;
         while (size > 0 && answer->body.data[size - 1] == '\n')
@@ -100,9 +114,7 @@ static mirror_result explain(mirror *m, const http_answer *answer) {
         if (answer->status == 404 && answer->error != ERROR_NO_DATABASE)
                 return mirror_fail(m, MIRROR_REFUSED, "the node's version does not support mirrors: upgrade it first");
         if (answer->status == 401 || answer->status == 403)
-                (void) snprintf(m->problem, sizeof m->problem,
-                                "%s: %s%sthe node requires a user with the backup permission: pass --user NAME or "
-                                "--token-file FILE", m->path, answer->reason, answer->reason[0] != '\0' ? "; " : "");
+                explain_denial(m, answer, size);
         else if (size > 0)
                 (void) snprintf(m->problem, sizeof m->problem, "%.*s (%ld)", size, (const char *) answer->body.data,
                                 answer->status);
@@ -158,10 +170,12 @@ static void begin_transfer(mirror *m, uint64_t since) {
 /* A mirror's own WAL holds only copies, so it may be deleted. The files of any other database are kept. */
 static rq_err check_unused(mirror *m) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
-        struct stat st;
+        struct stat st = {0};
         if (m->state.database[0] != '\0' || m->c->replace)
                 return RQ_OK;
-        if (stat(m->path, &st) == 0 && st.st_size > 0)
+        if (stat(m->path, &st) == 0 && !S_ISREG(st.st_mode))
+                return RQ_OK; /* staging_open() refuses it */
+        if (st.st_size > 0)
                 return mirror_reject(m, MIRROR_FAILED_HERE,
                                      "the file is not a mirror created by rqctl: --replace overwrites it");
         const rq_err r = sqlite_file_check_replaceable(m->path, &problem);

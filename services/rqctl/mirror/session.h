@@ -39,12 +39,15 @@ typedef struct mirror {
         control *c;
         const char *path;
         rq_buf name; /* percent-encoded */
+        char *token; /* that it has read again, or NULL */
         mirror_state state;
         staging *staging;
         transfer transfer;
 
         uint32_t chunk_bytes; /* what the link carries in a few seconds */
         uint64_t source;      /* that it insists on; 0: any */
+        bool was_one_wait;    /* the last update was the response to a wait, so the node knows its outcome */
+        bool has_rejected;    /* the last response's database, so it asks for no pages */
         bool has_balancer;    /* each request may go to another node */
         struct { uint64_t source; uint32_t cookie; } schema; /* of the last commit */
         uint32_t pages, changed;                             /* of the last commit */
@@ -101,5 +104,8 @@ void mirror_tell_balancer(mirror *m);
 
 mirror_result transfer_run(mirror *m, bool waits);
 mirror_result transfer_run_0_6(mirror *m, bool waits);
+
+/* Tells the node that the file is current, for its list of mirrors. Otherwise only the next wait would. */
+void transfer_report(mirror *m);
 
 #endif

@@ -268,7 +268,7 @@ staging *staging_open(const char *path, pass_position *pass) {
         s->path = path;
         s->fd = -1;
         if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
-                (void) fail(s, "it is no file");
+                (void) fail(s, "it is not a regular file");
         else if (st.st_size == 0 || hash_file(s))
                 resume(s, pass);
         if (s->file != NULL)

@@ -14,8 +14,10 @@
 
 enum {
         TURN_US          = 60 * 1000 * 1000, /* how long a request may queue at the node */
+        REPORT_US        = 20 * 1000,
         CHUNK_US         = 4 * 1000 * 1000,
-        CHUNK_BYTES_MIN  = 128 * 1024,
+        CHUNK_BYTES      = 128 * 1024,       /* at first, and on a slow link */
+        CHUNK_GROWTH     = 8,
         CHUNK_RANGES_MAX = 256,
         FIRST_GROUPS_MAX = 256,
         FAN_OUT          = 32,
@@ -76,28 +78,34 @@ static rq_err take_piece(void *arg, rq_bytes piece) {
         return r == RQ_EPROTO ? mirror_reject_damage(m) : mirror_reject(m, MIRROR_FAILED_HERE, rq_err_text(r));
 }
 
-/* A chunk should outlast a round trip by far, and yet not tie up the node's memory for long. */
-static void adapt_chunk(mirror *m, uint64_t bytes, uint64_t took_us) {
-        const uint64_t fitting = bytes * CHUNK_US / (took_us + 1);
-        if (bytes >= CHUNK_BYTES_MIN / 2)
-                m->chunk_bytes = fitting < MIRROR_CHUNK_MAX ? (uint32_t) fitting : MIRROR_CHUNK_MAX;
+/* A chunk should outlast a round trip by far, and yet not tie up the node's memory for long. If a response broke off
+ * before its first page, the next one is as small as possible. */
+static void adapt_chunk(mirror *m, const response_reader *reader, uint64_t took_us) {
+        const uint64_t bytes = reader->wire_bytes, fitting = bytes * CHUNK_US / (took_us + 1),
+                       most = bytes < MIRROR_CHUNK_MAX / CHUNK_GROWTH ? CHUNK_GROWTH * bytes : MIRROR_CHUNK_MAX;
+        if (!reader->is_complete && bytes > 0 && reader->last_page == 0) {
+                m->chunk_bytes = MIRROR_CHUNK_MIN;
+                m->transfer.is_underway = true;
+        } else if (reader->request->kind == MIRROR_CHUNK && bytes >= reader->request->size / 2) {
+                m->chunk_bytes = (uint32_t) (fitting < CHUNK_BYTES ? CHUNK_BYTES : fitting < most ? fitting : most);
+        }
 }
 
-static mirror_result ask(mirror *m, const mirror_request *request, mirror_head *ret_head, uint32_t *ret_next) {
+static mirror_result ask(mirror *m, const mirror_request *request, uint64_t wait_us, mirror_head *ret_head,
+                         uint32_t *ret_next) {
         RQ_CLEANUP(response_reader_done) response_reader reader = {
                 .request = request, .on_head = on_head, .on_page = on_page, .on_sum = on_sum, .get_base = get_base,
                 .arg = m };
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf parameters = {0};
-        const uint64_t wait_us = request->waits ? m->c->mirror.heartbeat_us : TURN_US, began_us = rq_clock_mono_us();
+        const uint64_t began_us = rq_clock_mono_us();
         if (mirror_request_encode(request, &body) < 0 ||
-            rq_buf_printf(&parameters, "timeout=%" PRIu64 "s&mirror=%s", wait_us / 1000000,
+            rq_buf_printf(&parameters, "timeout=%" PRIu64 "ms&mirror=%s", wait_us / 1000,
                           (const char *) m->name.data) < 0)
                 return mirror_fail(m, MIRROR_FAILED_HERE, "out of memory");
         const mirror_result r = mirror_send(m, &(mirror_call) { (const char *) parameters.data, rq_buf_bytes(&body),
                                                                 wait_us, take_piece, &reader, &reader.is_complete });
-        if (request->kind == MIRROR_CHUNK)
-                adapt_chunk(m, reader.wire_bytes, rq_clock_mono_us() - began_us);
+        adapt_chunk(m, &reader, rq_clock_mono_us() - began_us);
         *ret_head = reader.head;
         *ret_next = reader.next;
         return r;
@@ -134,14 +142,25 @@ static mirror_result ask_next(mirror *m, bool waits, mirror_head *ret_head, uint
                                    .takes_deltas = !t->pass.is_repair, .source = m->source, .first = t->pass.next };
         request.waits = waits && request.kind == MIRROR_UPDATE;
         if (request.kind == MIRROR_CHUNK)
-                request.size = m->chunk_bytes > CHUNK_BYTES_MIN ? m->chunk_bytes : CHUNK_BYTES_MIN;
+                request.size = m->chunk_bytes ?: CHUNK_BYTES;
         if (request.kind == MIRROR_SUMS)
                 request.size = t->span;
         if (list_wanted(t, t->span > 0 ? t->compared : t->pass.next - 1,
                         request.kind == MIRROR_CHUNK ? CHUNK_RANGES_MAX : MIRROR_RANGES_MAX, &ranges, &request.end) < 0)
                 return mirror_fail(m, MIRROR_FAILED_HERE, "out of memory");
         request.ranges = rq_buf_bytes(&ranges);
-        return ask(m, &request, ret_head, ret_next);
+        if (m->has_rejected)
+                request.source = MIRROR_NO_SOURCE;
+        return ask(m, &request, request.waits ? m->c->mirror.heartbeat_us : TURN_US, ret_head, ret_next);
+}
+
+void transfer_report(mirror *m) {
+        const mirror_request request = { .waits = true, .index = m->state.index, .since = m->state.index,
+                                         .source = MIRROR_NO_SOURCE, .first = 1 };
+        mirror_head head;
+        uint32_t next;
+        if (!m->old.follows)
+                (void) ask(m, &request, REPORT_US, &head, &next);
 }
 
 /* --- steps ------------------------------------------------------------------------------------- */
@@ -213,15 +232,18 @@ mirror_result transfer_run(mirror *m, bool waits) {
                 mirror_head head = {0};
                 uint32_t next = 0;
                 narrow(t);
+                const bool is_probe = m->has_rejected;
                 r = ask_next(m, waits, &head, &next);
                 if (r != MIRROR_DONE)
                         break;
-                note_source(m, &head, &detours);
+                if (!is_probe)
+                        note_source(m, &head, &detours);
                 if (head.pages == 0 || t->span > 0)
                         continue;
                 r = staging_digest(m->staging, head.pages) == head.digest ? mirror_commit(m, &head) : MIRROR_NO_NEWS;
                 if (r == MIRROR_DONE) {
                         m->source = m->has_balancer ? head.source : 0;
+                        m->was_one_wait = waits;
                         return r;
                 }
                 if (r == MIRROR_NO_NEWS)

@@ -20,7 +20,7 @@ page_table *page_table_free(page_table *t);
 
 /* The states of one source follow each other without a gap, and no other files have that source. */
 typedef struct page_source {
-        uint64_t id;              /* random, and not 0 */
+        uint64_t id;              /* random, and odd */
         uint64_t from_index;      /* each change after this entry is recorded. Earlier ones may be missing */
         uint64_t wanted_until_us; /* monotonic: a mirror has asked lately */
 } page_source;

@@ -12,6 +12,7 @@ enum {
         UPDATE_BYTES      = 96 * 1024,        /* a whole fleet may get this at once */
         UPDATE_PAGE_BYTES = 1024 * 1024,      /* of pages, before compression */
         CHUNK_PAGE_BYTES  = 16 * 1024 * 1024,
+        BLOCKS_MIN        = 4,
         ROUGH_DELTA_PAGES = 64,
         QUICK_LEVEL       = 3,
         CATCH_UP_LEVEL    = 7,
@@ -217,7 +218,7 @@ static rq_err put_page(response *r, uint32_t number) {
                        ?: put(r, r->page, r->job->head.page_size, ZSTD_e_continue);
 }
 
-/* zstd emits whole blocks, so a response may exceed this by 128 KiB. */
+/* A response may exceed this by one block. */
 static size_t byte_limit(const mirror_request *q) {
         if (q->kind != MIRROR_CHUNK)
                 return q->kind == MIRROR_UPDATE ? UPDATE_BYTES : SIZE_MAX;
@@ -232,8 +233,10 @@ static rq_err begin_frame(response *r, size_t first, size_t *ret_end) {
         return r->base == NULL && first == 0 ? RQ_OK : put(r, NULL, 0, ZSTD_e_end) ?: put_prefix(r, first, *ret_end);
 }
 
+/* A mirror whose connection breaks loses the block at hand, so small responses have small blocks. */
 static rq_err put_pages(response *r) {
-        const size_t limit = byte_limit(r->request), size = r->job->head.page_size;
+        const size_t limit = byte_limit(r->request), size = r->job->head.page_size,
+                     block_pages = limit / BLOCKS_MIN / size ?: 1;
         uint8_t end[MIRROR_END_BYTES] = {0};
         size_t frame_end = 0;
         r->page = malloc(size);
@@ -245,6 +248,8 @@ static rq_err put_pages(response *r) {
                         break;
                 }
                 e = (i == frame_end ? begin_frame(r, i, &frame_end) : RQ_OK) ?: put_page(r, selected_at(r, i));
+                if (e >= 0 && (i + 1) % block_pages == 0 && i + 1 < frame_end)
+                        e = put(r, NULL, 0, ZSTD_e_flush);
                 /* Deltas may give few bytes for a long time, and the client must not take that for silence. */
                 const bool is_due = (i + 1) % (CHUNK_PAGE_BYTES / size) == 0;
                 if (e >= 0 && r->request->kind == MIRROR_WHOLE)

@@ -8,6 +8,7 @@ import collections
 import http.client
 import json
 import os
+import pathlib
 import re
 import resource
 import signal
@@ -297,6 +298,38 @@ def the_journal_names_each_mirror_once(c):
     c.check(len(told()) == 2, f"updates are in the journal: {told()}")
 
 
+def a_device_from_start_to_a_new_token(c):
+    admin = started(c)
+    admin.sql("CREATE TABLE t(x)")
+    admin.member("device", grant("select,backup"))
+    file, token_file = (os.path.join(admin.node.work_dir, name) for name in ("app.db", "token"))
+    rqctl = [os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", "http://" + admin.node.address(), "--token-file", token_file]
+
+    def issue():
+        token = admin.new_token("device")
+        with open(os.open(token_file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as f:
+            f.write(token["token"] + "\n")
+        return token
+
+    def run(*words):
+        return subprocess.run([*rqctl, "--json", "mirror", *words], capture_output=True, text=True, check=True).stdout
+    first = issue()
+    told = json.loads(run("--once", "--name", "cron", file))
+    wait_listed(admin, "cron", state="current", index=told["index"])
+    with open(file + ".log", "w") as log, subprocess.Popen([*rqctl, "mirror", "--name", "steady", "--heartbeat", "1s", file], stdout=log, stderr=log) as mirror:
+        try:
+            wait_listed(admin, "steady", state="current")
+            os.utime(file + "-rq", (1, 1))
+            wait_for("a confirmation", LONG, lambda: json.loads(run("status", file))["confirmed_seconds_ago"] < 1000)
+            admin.json("DELETE", "/access/tokens/" + first["id"])
+            wait_for("the refusal", LONG, lambda: "(401)" in pathlib.Path(log.name).read_text())
+            c.check("pass --user" not in pathlib.Path(log.name).read_text(), "it asks for the credentials that it has")
+            issue()
+            run("wait", file, str(admin.sql("INSERT INTO t VALUES(1)", params="raft_index")["raft_index"]), "-t", "%ds" % LONG)
+        finally:
+            mirror.kill()
+
+
 def slow_mirrors_get_smaller_chunks(c):
     """Only the kernel and the gateway can hold what these mirrors don't read."""
     admin = started(c, enable=False)
@@ -318,7 +351,7 @@ def slow_mirrors_get_smaller_chunks(c):
 
 TESTS = [the_operator_sees_the_fleet, an_owner_sees_only_its_own, lost_access_ends_a_wait, a_node_without_a_leader_ends_waits,
          the_proxy_moves_a_wait, thousands_leave_others_their_share, a_large_write_reaches_a_fleet, slow_mirrors_get_smaller_chunks,
-         the_journal_names_each_mirror_once]
+         the_journal_names_each_mirror_once, a_device_from_start_to_a_new_token]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)

@@ -359,7 +359,38 @@ def why_skipped(test, args):
     return None
 
 
-TESTS = [transfers_resume, transfers_resume_during_writes, a_hot_set_does_not_starve_a_slow_link, updates_stay_incremental, updates_stay_incremental_without_history,
+def short_connections_suffice(c):
+    """Each one ends after 40 kB."""
+    node = c.node("n1")
+    index = c.loaded([node], ROWS // 10)
+    device = c.device([node])
+    device.link.connection_bytes = lambda: 40_000
+    c.at_most(device.catch_up(index), 500_000, "bytes for a first copy of 160 kB")
+    device.wait(documents.write(node, "UPDATE doc SET body = hex(randomblob(80))"))
+    c.is_equal(device, node)
+
+
+def another_database_is_not_downloaded(c):
+    first, second = c.node("n1"), c.node("other")
+    index = c.loaded([first], ROWS // 10)
+    c.loaded([second], ROWS // 10)
+    for _ in range(5):
+        documents.write(second, "UPDATE doc SET body = hex(randomblob(80))")
+    device = c.device([first])
+    device.catch_up(index)
+    device.kill()
+    device.nodes = [second]
+    device.start()
+    wait_for("the refusal", LONG, lambda: "--replace" in device.log())
+    attempts = len(device.requests)
+    wait_for("another attempt", LONG, lambda: len(device.requests) > attempts)
+    before, attempts = device.link.carried, len(device.requests)
+    wait_for("four more attempts", LONG, lambda: len(device.requests) >= attempts + 4)
+    c.at_most((device.link.carried - before) // (len(device.requests) - attempts), 2000, "bytes of an attempt")
+
+
+TESTS = [short_connections_suffice, another_database_is_not_downloaded,
+         transfers_resume, transfers_resume_during_writes, a_hot_set_does_not_starve_a_slow_link, updates_stay_incremental, updates_stay_incremental_without_history,
          a_node_that_got_a_snapshot, a_database_that_was_closed, interval_and_heartbeat, attempts_back_off, idle_mirrors_are_silent, stalled_first_copies_block_nothing,
          a_wrong_clock, a_certificate_from_the_future]
 
