@@ -37,7 +37,7 @@ def a_last_write_differs_during_long_writes(c):
             index = shop.execute("DELETE FROM t WHERE fragile('not %s')" % victim.mark, params="raft_index")["raft_index"]
             began, seen = time.monotonic(), status_nodes(leader)[victim.node_id]
             c.check(seen["outcomes"] != "equal" or seen["outcomes_index"] < index, "the status claims too much: %s" % seen)
-            wait_for("the detection", LONG, lambda: "(this one) has other outcomes in the database with ID %d " % number in victim.log())
+            wait_for("the detection", LONG, lambda: 'The database "shop" has diverged on this node: the outcomes' in victim.log())
             print("detected after %.1f s" % (time.monotonic() - began))
         finally:
             for path in ("%s.%s" % (release, node.mark) for release in releases for node in cluster):
