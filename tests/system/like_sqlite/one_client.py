@@ -84,11 +84,13 @@ def new_refusal(verdict, released):
     """A refusal of a statement that the released version ran, in a session that it got right."""
     if released.difference is None:
         failed = [text for _, texts, outcomes in released.log for text, outcome in zip(texts, outcomes) if isinstance(outcome, Error)]
+        not_run = [text for _, texts, outcomes in released.log for text, outcome in zip(texts, outcomes) if outcome is None]
         undone = [text for form, texts, outcomes in released.log if form == "atomic" and any(isinstance(o, Error) for o in outcomes) for text in texts]
+        has_parted = any(row in NEW_REFUSALS for row, _ in verdict.refused)     # so the released version may lack a table
         for row, sql in verdict.refused:
             was_misread = words(sql).name == "foreign_keys" and (words(sql).value or "").strip() in ODD_VALUES     # by version 0.6
-            # The released version has failed that atomic request too, or that script before its end.
-            never_ended = any(sql in text for text in undone + failed * (row == SCRIPT_WITH_PARAMETERS))
+            # The released version has failed that atomic request or statement too, or that script before its end.
+            never_ended = any(sql in text for text in undone + failed * (row == SCRIPT_WITH_PARAMETERS or has_parted) + not_run * has_parted)
             if (row, sql) not in released.refused and row not in NEW_REFUSALS and not was_misread and not never_ended:
                 return sql, "no refusal, as in the released version", "refused: " + row
     return None

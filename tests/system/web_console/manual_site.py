@@ -14,6 +14,8 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from cli.demo import Demo, sql
+from cluster_nodes import wait_for
+from rqnode import HANG
 from selenium.webdriver.common.keys import Keys
 from web_console.console_page import BrowserCase, Console
 from web_console.console_rows import Rows
@@ -108,6 +110,7 @@ def the_demos_console_survives_a_failover(c):
         demo.press("\n")
         demo.expect("Writes paused")
         rows.commit()
+        wait_for("the commit", HANG, lambda: sql(url, "SELECT count(*) FROM orders WHERE id = 9")[0]["values"] == [[0]])
         c.check(sql(url, "SELECT id, quantity, status FROM orders WHERE id IN (3, 6, 9)")[0]["values"] == [[3, 12, "shipped"], [6, 2, "shipped"]], "the edits")
 
 
