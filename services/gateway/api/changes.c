@@ -181,6 +181,13 @@ static bool is_foreign(const exchange *ex, uint64_t index) {
         return lost != 0 && index > lost && index <= ex->op->took_name_index && !ex->params.has_branch;
 }
 
+/* Whether no node of this cluster can have given out the position, as when the database was moved here. Waiting for it
+ * would skip all changes before it. A lagging node is no such case: it has first caught up with the leader. */
+static bool was_never_reached(const exchange *ex, uint64_t index) {
+        const uint64_t committed = ex->op->committed_index;
+        return committed != 0 && index > committed + 1 && index - 1 > ex->params.min_index && !ex->params.has_branch;
+}
+
 /* A database's number is the index of the entry that created it. from=1 asks for everything, and resumes nothing. */
 static bool predates_database(const exchange *ex, uint64_t index) { return index > 1 && index <= ex->params.database; }
 
@@ -560,6 +567,11 @@ static void read_changes(exchange *ex) {
         if (is_foreign(ex, r->next_index)) {
                 refuse(ex, dropped, "another database had this name at that position: reread the tables, and start a "
                                     "new stream", ex->op->took_name_index + 1);
+                return;
+        }
+        if (was_never_reached(ex, r->next_index)) {
+                refuse(ex, dropped, "this position is beyond the cluster's log, so it is from another cluster: reread "
+                                    "the tables, and start a new stream", 0);
                 return;
         }
         if (!share_take(ex, RESOURCE_CHANGE_READERS, &ex->holds.slot, 1)) {
