@@ -99,7 +99,7 @@ tags:
       |---|---|
       | retrying a Hrana request | Writes that already completed return their stored results, and the remaining statements run |
       | Hrana returned `SQLITE_BUSY` | You can reuse the key |
-      | the response to a Hrana `COMMIT` was lost | Resend the request with the same `baton`. If you get 404, the transaction was rolled back: run it again with a new key |
+      | the response to a Hrana `COMMIT` was lost | Resend the request with the same `baton`. If you get 404, the transaction was rolled back: run it again with a new key. If the database has since moved to another cluster, look for its rows first |
       | a Hrana retry that uses `sql_id` gets 409 | The stream's stored SQL no longer exists. Resend the request with the same key, and with `sql` in place of `sql_id` |
   - name: Legacy libSQL API
     description: |
@@ -696,7 +696,7 @@ paths:
   /access/diff:
     post:
       operationId: diffAccess
-      summary: List the rights that an import would add and remove. Changes nothing
+      summary: List the rights that an import or a restore would add and remove. Changes nothing
       tags: [Access control]
       security: [{basic: [access]}, {token: [access]}]
       parameters:
@@ -704,7 +704,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: {$ref: '#/components/schemas/AccessExport'}}
+          application/json: {schema: {oneOf: [{$ref: '#/components/schemas/AccessExport'}, {$ref: '#/components/schemas/AccessRestore'}]}}
       responses:
         '200':
           description: The differences
@@ -748,16 +748,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json:
-            schema:
-              type: object
-              additionalProperties: false
-              required: [catalog]
-              properties:
-                catalog: {type: string, description: "The archive's file access.catalog, in base64"}
-                replace:
-                  type: boolean
-                  description: Without it, the status is 409 if the cluster has ever had users or roles, or if access control is enabled here but was disabled in the archive
+          application/json: {schema: {$ref: '#/components/schemas/AccessRestore'}}
       responses:
         '200':
           description: The change is committed
@@ -2172,6 +2163,10 @@ paths:
           in: query
           description: A damaged database is named in `manifest.json`, instead of aborting the download
           schema: {type: string, enum: [skip]}
+        - name: databases
+          in: query
+          description: 'The name of one database, other than the default one. The archive then has only that database and [its own users](databases.md#which-users-move)'
+          schema: {type: string, examples: [shop]}
       responses:
         '200':
           description: The archive. All databases are as of the log entry in `X-Rq-Index`. Without its last chunk, it is incomplete
@@ -2179,6 +2174,7 @@ paths:
             application/octet-stream: {}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
+        '404': {description: The database in `databases` does not exist}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -3956,7 +3952,7 @@ components:
         FORBIDDEN: the user lacks a permission
         GONE: this node no longer has the requested row changes or earlier database state
         INVALID_REQUEST: 'a bad body, parameter or header'
-        KEY_OF_OTHER_USER: another user has used this idempotency key
+        KEY_OF_OTHER_USER: another user has used this idempotency key. If the request is a retry, check whether the write was applied before you repeat it
         METHOD_NOT_ALLOWED: the path doesn't support this HTTP method
         NOT_COMMITTED: the transaction ended without a commit; run the whole transaction again
         NOT_FOUND: 'no such path, database, branch, node, user, role, token or key'
@@ -4183,6 +4179,18 @@ components:
         public_key: {type: string, description: 32 bytes in base64url}
         claims: {type: array, items: {type: string}}
         revoked: {type: array, items: {type: string}, description: Values of the claim jti}
+    AccessRestore:
+      type: object
+      additionalProperties: false
+      required: [catalog]
+      properties:
+        catalog: {type: string, description: "The archive's file access.catalog, in base64"}
+        replace:
+          type: boolean
+          description: Without it, the status is 409 if the cluster has ever had users or roles, or if access control is enabled here but was disabled in the archive
+        database:
+          type: string
+          description: For the archive of one database, the name of that database here. Its users are added, and all others stay. The status is 409 if one of their names exists, or if a role already has a grant on the database
     AccessExport:
       type: object
       additionalProperties: false

@@ -313,7 +313,7 @@ rq_err access_catalog_change(access_catalog **a, const database_catalog *databas
                 if (change->operations[i]->kind == RQ__ACCESS_OPERATION__KIND__RESTORE)
                         draft_restore(&d, databases, change->operations[i]);
                 else
-                        draft_perform(&d, databases, change->operations[i], i);
+                        draft_perform(&d, databases, change->operations[i], draft_new_id(&d, i));
                 drops_user = drops_user || change->operations[i]->kind == RQ__ACCESS_OPERATION__KIND__DROP_USER;
         }
         if (draft_is_sound(&d) && drops_user)

@@ -94,9 +94,11 @@ int access_grant_compare(const Rq__AccessGrant *a, const Rq__AccessGrant *b);
 /* access_delta.c. Notes the names of the changed items in the draft's catalog. */
 void draft_note_recent(const access_draft *d);
 
-/* Runs one operation. position: its place in the change. */
+/* The id of a user or key that the operation at this position of the change creates. */
+uint64_t draft_new_id(const access_draft *d, size_t position);
+/* Runs one operation. new_id: for the user or key that it may create; not 0. */
 void draft_perform(access_draft *d, const struct database_catalog *databases, const Rq__AccessOperation *asked,
-                   size_t position);
+                   uint64_t new_id);
 /* Runs the operation RESTORE, which draft_perform() does not know. */
 void draft_restore(access_draft *d, const struct database_catalog *databases, const Rq__AccessOperation *asked);
 

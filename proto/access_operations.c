@@ -315,11 +315,14 @@ static void create_key(const operation *op) {
                 revoke_jwts(op);
 }
 
+/* With the clock, ids also differ from those of entries that a restore or a forced recovery has lost. */
+uint64_t draft_new_id(const access_draft *d, size_t position) {
+        return rq_hash_mix(rq_hash_mix(rq_hash_mix(0, d->header->index), d->header->clock_us), position) | 1;
+}
+
 void draft_perform(access_draft *d, const database_catalog *databases, const Rq__AccessOperation *asked,
-                   size_t position) {
-        /* With the clock, ids also differ from those of entries that a restore or a forced recovery has lost. */
-        const uint64_t id = rq_hash_mix(rq_hash_mix(rq_hash_mix(0, d->header->index), d->header->clock_us), position);
-        const operation *op = &(operation) { .draft = d, .databases = databases, .asked = asked, .new_id = id | 1 };
+                   uint64_t new_id) {
+        const operation *op = &(operation) { .draft = d, .databases = databases, .asked = asked, .new_id = new_id };
         switch (asked->kind) {
         case KIND(ENABLE): d->enabled = true; break;
         case KIND(DISABLE): d->enabled = false; break;

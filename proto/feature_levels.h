@@ -29,6 +29,7 @@ enum {
         QUEUED_LOCK_LEVEL      = 8, /* a request for the write lock waits for as long as the coordinator probes */
         REPLICAS_LEVEL         = 8, /* read replicas call only voters, and nobody calls them; there may be over 31 */
         REPAIR_LEVEL           = 8, /* a store repairs one database from any other member's store */
+        MOVE_LEVEL             = 8, /* one database's users can be added from an archive, and restored users keep ids */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */

@@ -22,7 +22,10 @@ enum { KEPT_ANSWER_BYTES_MAX = 64 * 1024 /* of a larger one only its existence i
         "done before under this key; the answer was too large to be kept. This was a retry, possibly by rq-proxy, "    \
         "of a write that has already run: do not repeat it"
 
-#define KEPT_OF_OTHER_USER_TEXT "this Idempotency-Key was used by another user, and nothing was done: choose a new key"
+/* The first user may be this client under earlier credentials, so the advice must not be to run the write again. */
+#define KEPT_OF_OTHER_USER_TEXT                                                                                        \
+        "this Idempotency-Key was used by another user, and nothing was done by this request. If it is a retry, the "  \
+        "write may already have been applied, as by a user that was since recreated: check that before you repeat it"
 
 #define KEPT_LATE_TEXT                                                                                                 \
         "the deadline of this Idempotency-Key has passed, and nothing more is written. An earlier attempt may have "   \

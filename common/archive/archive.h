@@ -1,6 +1,7 @@
 /* An archive of all databases of a cluster: a tar file with default.sqlite, NAME.sqlite for each live database,
  * possibly access.catalog, and last manifest.json (docs/internals/disk-format-backup.md). This file describes and
- * writes one; scan.h reads one. No I/O. Any thread may call. */
+ * writes one; scan.h reads one. A *single* archive has one named database instead, and only its own users.
+ * No I/O. Any thread may call. */
 #ifndef RQ_ARCHIVE_H
 #define RQ_ARCHIVE_H
 
@@ -27,12 +28,13 @@ typedef struct archive_database {
         char error[ARCHIVE_ERROR_BYTES]; /* why the file must not be restored; "": it is sound */
 } archive_database;
 
-/* {0} is empty. The default database is the first. */
+/* {0} is empty. The default database is the first, unless is_single. */
 typedef struct archive {
         archive_database *databases;
         size_t count;
         uint64_t index;      /* all databases are as of this log entry; 0: not known */
         rq_buf access;       /* users, roles and tokens, with their hashes (proto/access_archive.h); may be empty */
+        bool is_single;
         bool omits_users;    /* the cluster had some, but the client was not allowed to read them */
         bool access_enabled; /* the cluster had access control enabled */
 } archive;

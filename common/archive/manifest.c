@@ -8,8 +8,17 @@
 #include "base/checksum.h"
 #include "base/json_text.h"
 
-/* Release 0.4 knows neither "error" nor users, so an archive with either gets a version which that release refuses. */
-enum { VERSION_0_4 = 1, VERSION_0_5 = 2 };
+/* Release 0.4 knows neither "error" nor users, so an archive with either gets a version which that release refuses.
+ * A single archive has a version of its own, and no "default". */
+enum { VERSION_0_4 = 1, VERSION_0_5 = 2, VERSION_SINGLE = 3 };
+
+static int version_of(const archive *a) {
+        if (a->is_single)
+                return VERSION_SINGLE;
+        return archive_first_failed(a) != NULL || a->access.size > 0 ? VERSION_0_5 : VERSION_0_4;
+}
+
+static size_t first_named(const archive *a) { return a->is_single ? 0 : 1; }
 
 static uint32_t access_checksum(const archive *a) { return rq_crc32c(0, a->access.data, a->access.size); }
 
@@ -32,18 +41,17 @@ static rq_err write_database(const char *before, const archive_database *d, rq_b
 
 rq_err manifest_write(const archive *a, rq_buf *out) {
         rq_err r = rq_buf_printf(out, "{\"version\":%d,\"index\":%" PRIu64 ",\"access_control\":%s",
-                                 archive_first_failed(a) != NULL || a->access.size > 0 ? VERSION_0_5 : VERSION_0_4,
-                                 a->index, a->access_enabled ? "true" : "false");
+                                 version_of(a), a->index, a->access_enabled ? "true" : "false");
         if (r >= 0 && a->access.size > 0)
                 r = rq_buf_printf(out, ",\"access_crc32c\":%" PRIu32, access_checksum(a));
         if (r >= 0 && a->omits_users)
                 r = rq_buf_append_text(out, ",\"users_omitted\":true");
-        if (r >= 0)
+        if (r >= 0 && !a->is_single)
                 r = write_database(",\"default\":", &a->databases[0], out);
         if (r >= 0)
                 r = rq_buf_append_text(out, ",\n\"databases\":[");
-        for (size_t i = 1; i < a->count && r >= 0; i++)
-                r = write_database(i > 1 ? "," : "", &a->databases[i], out);
+        for (size_t i = first_named(a); i < a->count && r >= 0; i++)
+                r = write_database(i > first_named(a) ? "," : "", &a->databases[i], out);
         return r < 0 ? r : rq_buf_append_text(out, "\n]}\n");
 }
 
@@ -85,7 +93,7 @@ rq_err manifest_read(rq_bytes text, archive *a, const archive_database **ret_alt
         json_t *named = json_object_get(manifest, "databases"), *first = json_object_get(manifest, "default");
         const json_int_t version = json_integer_value(json_object_get(manifest, "version"));
         *ret_altered = NULL;
-        if (version > VERSION_0_5)
+        if (version > VERSION_SINGLE)
                 return RQ_EVERSION;
         a->index = (uint64_t) json_integer_value(json_object_get(manifest, "index"));
         a->access_enabled = json_is_true(json_object_get(manifest, "access_control"));
@@ -93,9 +101,10 @@ rq_err manifest_read(rq_bytes text, archive *a, const archive_database **ret_alt
         const json_t *checksum = json_object_get(manifest, "access_crc32c");
         if (a->access.size > 0 ? json_integer_value(checksum) != access_checksum(a) : checksum != NULL)
                 return RQ_ECORRUPT;
-        bool is_good = version >= VERSION_0_4 && json_array_size(named) + 1 == a->count &&
+        bool is_good = version >= VERSION_0_4 && (version == VERSION_SINGLE) == a->is_single &&
+                       json_array_size(named) + first_named(a) == a->count &&
                        (first == NULL || read_database(first, &a->databases[0], ret_altered));
-        for (size_t i = 1; i < a->count && is_good; i++)
-                is_good = read_database(json_array_get(named, i - 1), &a->databases[i], ret_altered);
+        for (size_t i = first_named(a); i < a->count && is_good; i++)
+                is_good = read_database(json_array_get(named, i - first_named(a)), &a->databases[i], ret_altered);
         return is_good ? RQ_OK : RQ_ECORRUPT;
 }

@@ -11,6 +11,7 @@
 #define SQLITE_MAGIC "SQLite format 3"
 #define DAMAGED      "its archive of databases is damaged or incomplete"
 #define FOREIGN      "it is neither an archive of rq's databases nor a SQLite file"
+#define NOT_SINGLE   "it is not an archive of one database, as rqctl backup --with-access makes it"
 
 void archive_scan_done(archive_scan *s) {
         archive_done(&s->content);
@@ -52,7 +53,7 @@ static rq_err add_database(archive_scan *s, const tar_header *header, uint64_t o
                 return fail_here(s);
         memcpy(d.name, header->name, size);
         const uint32_t key = rq_crc32c(0, d.name, size);
-        if (a->count == ARCHIVE_DATABASES_MAX ||
+        if (a->count == (a->is_single ? 1 : ARCHIVE_DATABASES_MAX) ||
             (rq_table_get(&s->names, key) != NULL && archive_find(a, d.name) != NULL))
                 return fail_here(s);
         if (!reserve_one(a) || rq_table_put(&s->names, key, s) < 0)
@@ -65,14 +66,30 @@ static bool begins_with(const rq_buf *buffer, const char *text) {
         return buffer->size > strlen(text) && memcmp(buffer->data, text, strlen(text) + 1) == 0;
 }
 
+static bool begins_like_single(const rq_buf *first_block) {
+        tar_header header;
+        return first_block->size == TAR_BLOCK_BYTES && tar_header_read(first_block->data, &header) &&
+               strcmp(strchr(header.name, '.') ?: "", ARCHIVE_SUFFIX) == 0 &&
+               strcmp(header.name, ARCHIVE_FIRST_MEMBER) != 0;
+}
+
+/* Before the first member. NULL: the bytes so far begin an archive of the expected kind. */
+static const char *find_wrong_kind(const archive_scan *s) {
+        if (begins_like_single(&s->gathered))
+                return s->content.is_single ? NULL : "it has only one database: use rqctl load --with-access";
+        if (begins_with(&s->gathered, ARCHIVE_FIRST_MEMBER))
+                return s->content.is_single ? "it has all databases of a cluster: use rqctl load --all" : NULL;
+        return s->content.is_single ? NOT_SINGLE : FOREIGN;
+}
+
 static rq_err take_header(archive_scan *s) {
         tar_header header = { .name = ARCHIVE_FIRST_MEMBER };
-        if (s->content.count == 0 && begins_with(&s->gathered, SQLITE_MAGIC)) {
+        if (s->content.count == 0 && !s->content.is_single && begins_with(&s->gathered, SQLITE_MAGIC)) {
                 s->part = SCAN_PLAIN;
                 return add_database(s, &header, 0);
         }
-        if (s->content.count == 0 && !begins_with(&s->gathered, ARCHIVE_FIRST_MEMBER))
-                return fail(s, RQ_ECORRUPT, FOREIGN);
+        if (s->content.count == 0 && find_wrong_kind(s) != NULL)
+                return fail(s, RQ_ECORRUPT, "%s", find_wrong_kind(s));
         if (!tar_header_read(s->gathered.data, &header))
                 return fail_here(s);
         s->gathered.size = 0;
@@ -167,8 +184,8 @@ rq_err archive_scan_end(archive_scan *s) {
                 current(s)->bytes = s->offset;
         if (s->part == SCAN_PLAIN || (s->part == SCAN_END && s->left == 0))
                 return RQ_OK;
-        if (s->content.count == 0 && !begins_with(&s->gathered, ARCHIVE_FIRST_MEMBER))
-                return fail(s, RQ_ECORRUPT, s->offset == 0 ? "it is empty" : FOREIGN);
+        if (s->content.count == 0 && find_wrong_kind(s) != NULL)
+                return fail(s, RQ_ECORRUPT, "%s", s->offset == 0 ? "it is empty" : find_wrong_kind(s));
         return fail(s, RQ_ECORRUPT, DAMAGED ": it is truncated after %" PRIu64 " bytes. Copy it again, or take another "
                     "backup", s->offset);
 }

@@ -7,7 +7,7 @@
 #include "base/table.h"
 #include "archive/tar.h"
 
-/* {0} is at the beginning. */
+/* {0} is at the beginning. To read a single archive, and no other kind, the owner sets content.is_single. */
 typedef struct archive_scan {
         archive content;    /* the databases so far; their settings are known at the end */
         uint64_t offset;

@@ -34,6 +34,7 @@ enum {
         IPC_MINOR_NAMED_HORIZON  = 18, /* an older service would use the default database's horizon */
         IPC_MINOR_DATABASE_MARKS = 18, /* an older service would take all marks for the default database's */
         IPC_MINOR_NEW_DATABASES  = 19, /* an older gateway would take AccessState.only_new for all databases */
+        IPC_MINOR_SINGLE_ARCHIVE = 20, /* an older store would export all databases */
         IPC_MINOR_HANDOVER       = 20,
         IPC_MINOR_REPAIR         = 20,
 };

@@ -31,7 +31,7 @@ _rqctl() {
     if [[ $cur == -* ]]; then
       mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --concurrent --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --profile --rate --reads --replace --replica --role --scheme --seconds --secure --size-limit --skewed --socket
-        --allow --convention --heartbeat --interval --name --out-of-order --placeholder --skip
+        --allow --convention --heartbeat --interval --name --out-of-order --placeholder --skip --with-access
         --baseline --databases --dry-run --force --jobs --sort --status --with-owner
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else

@@ -34,7 +34,7 @@ static int show_help(int count, char **words) {
 
 /* Sets c->target, and returns the task's question, or NULL. */
 static const char *find_target(control *c, const control_task *task) {
-        if (!task->changes_database || c->all)
+        if (!task->changes_database || control_uses_archive(c))
                 return task->question;
         c->target = target_database_find(&c->s);
         const bool has_note = c->target.note[0] != '\0',
@@ -49,7 +49,7 @@ static const char *find_target(control *c, const control_task *task) {
 
 static bool agreed(const control *c, const control_task *task, const char *form, const char *argument) {
         RQ_CLEANUP(rq_freep) char *question = NULL;
-        if (form == NULL || c->all) /* run_all asks its own question */
+        if (form == NULL || control_uses_archive(c))
                 return true;
         if (asprintf(&question, c->databases.with_owner ? "Drop the database %s, and permanently remove the users and "
                                                           "roles that exist only for it?" : form, argument) < 0)
@@ -75,7 +75,7 @@ static bool open_client(session *s) {
 
 /* A command that rqsql shares knows neither --as-of nor --json, so both are handled here. */
 static void run_shared_command(control *c, const control_task *task, int count, char **words) {
-        rq_assert(task->shell != NULL && !c->all);
+        rq_assert(task->shell != NULL && !control_uses_archive(c));
         if (c->as_of != NULL && (!moment_enter(&c->s, c->as_of) || !moment_settle(&c->s))) {
                 c->s.failed = true;
                 return;
@@ -108,7 +108,7 @@ static int run_task(control *c, const control_task *task, int count, char **word
                 c->s.http.database = (database_choice) {0};
         if (!open_client(&c->s))
                 return EXIT_FAILURE;
-        const control_run run = c->all ? task->run_all : task->run;
+        const control_run run = control_uses_archive(c) ? task->run_all : task->run;
         if (!agreed(c, task, find_target(c, task), words[1]) || http_cancelled)
                 c->s.failed = true;
         else if (run != NULL)

@@ -14,7 +14,7 @@ enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS
        FIRST_CHECKED, STRICT = FIRST_CHECKED, ALL, LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT,
        FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
        OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW, REPLICA,
-       INTERVAL, HEARTBEAT, NAME, SETTING /* plus a setting_id */ };
+       INTERVAL, HEARTBEAT, NAME, WITH_ACCESS, SETTING /* plus a setting_id */ };
 
 #define SECOND_US UINT64_C(1000000)
 
@@ -58,6 +58,8 @@ const task_option option_table[] = {
         { { "backup", "dump", "database fork", "database restore" }, "--as-of TIME",
           "use a past state: a request, 16:05, or -10m" },
         { { "backup", "load", "restore" }, "--all", "all databases and their settings, as one tar archive" },
+        { { "backup", "load" }, "--with-access", "one database with its settings and own users, as a tar archive" },
+        { { "load" }, "--replace", "with --with-access: overwrite an existing database that has no grants" },
         { { "load" }, "--access MODE", "with --all: replace the cluster's users with the archive's, or skip those" },
         { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
         { { "restore" }, "--to FILE", "write a new SQLite file instead of a data directory" },
@@ -130,7 +132,7 @@ static const struct option flags[] = {
         { "no-foreign-keys", no_argument, NULL, SETTING + DB_SETTING_FOREIGN_KEYS },
         { "id", required_argument, NULL, ID },
         { "sort", required_argument, NULL, SORT },       { "force", no_argument, NULL, FORCE },
-        { "with-owner", no_argument, NULL, WITH_OWNER },
+        { "with-owner", no_argument, NULL, WITH_OWNER }, { "with-access", no_argument, NULL, WITH_ACCESS },
         { "role", required_argument, NULL, ROLE },       { "claims", required_argument, NULL, CLAIMS },
         { "expires", required_argument, NULL, EXPIRES }, { "comment", required_argument, NULL, COMMENT },
         { "owner", required_argument, NULL, OWNER },     { "no-password", no_argument, NULL, NO_PASSWORD },
@@ -292,6 +294,7 @@ static rq_err take(void *arg, int flag) {
         case OWNER: c->access.owner = optarg; return RQ_OK;
         case NO_PASSWORD: c->access.no_password = true; return RQ_OK;
         case ACCESS: c->access.load_mode = optarg; return RQ_OK;
+        case WITH_ACCESS: c->access.with_access = true; return RQ_OK;
         case AS_OF: c->as_of = optarg; return RQ_OK;
         case ONCE: c->once = true; return RQ_OK;
         case REPLACE: c->replace = true; return RQ_OK;

@@ -9,7 +9,7 @@ typedef struct control_task {
         const char *arguments, *help;
         control_run run;
         void (*shell)(session *s, int count, char **words); /* or a command of rqsql does it */
-        control_run run_all;    /* does it with --all, and asks its own question; NULL: there is no such option */
+        control_run run_all;    /* does it with --all or --with-access, and asks its own question; may be NULL */
         int least, most;        /* arguments; most < 0: any number */
         const char *question;   /* asked before something is lost: %s is the first argument */
         const char *question_for_all; /* replaces it if no database is selected: the task then changes all */

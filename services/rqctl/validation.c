@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "access/tasks.h"
+#include "archive/tasks.h"
 #include "cluster/tasks.h"
 #include "databases/tasks.h"
 #include "migrate/tasks.h"
@@ -13,6 +14,9 @@
 static const char *missing_option(const control *c, const control_task *task) {
         if (task->run == control_database_restore && c->as_of == NULL)
                 return "database restore needs --as-of, such as --as-of -1h. For a dropped one, use database undrop";
+        if (c->access.with_access && !c->all && task->run_all == control_backup_all &&
+            c->s.http.database.name[0] == '\0')
+                return "backup --with-access needs --database NAME";
         return NULL;
 }
 
@@ -20,10 +24,17 @@ static const char *missing_option(const control *c, const control_task *task) {
 static const char *conflicting_options(const control *c, const control_task *task) {
         if (c->access.load_mode != NULL && !c->all)
                 return "--access applies only to load --all";
+        if (c->access.with_access && c->all)
+                return "pass either --all, for all databases and users, or --with-access, for one database";
+        if (c->access.with_access && c->as_of != NULL)
+                return "--with-access takes no --as-of: it saves the current state";
+        if (c->access.with_access && strcmp(c->s.http.database.name, "default") == 0)
+                return "--with-access needs a named database. Fork the default one, and repeat its grants there";
         if (c->all && c->as_of != NULL)
                 return "--all takes no --as-of. For a past state of all databases, use rqctl restore --all --to FILE";
         if (c->all && c->s.http.database.name[0] != '\0' && !c->s.database_is_implied)
-                return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME";
+                return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME. "
+                       "For one database with its users, pass --with-access instead";
         if ((c->from != NULL || c->to != NULL) && task->run == control_migrate)
                 return "migrate takes neither --from nor --to: it applies all missing files";
         if (c->databases.force && task->run == control_migrate && c->migrate.mode != MIGRATE_BASELINE)

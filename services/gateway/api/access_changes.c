@@ -394,10 +394,14 @@ static void plan(parsing *work) {
         planning *p = RQ_LIST_ENTRY(work, planning, parsing);
         access_order *o = p->order;
         access_outcome outcome = {0};
-        if (p->kind == PLAN_RESTORE)
+        if (p->kind == PLAN_RESTORE) {
                 p->warnings = access_restore_plan(o, p->body, p->access, &p->databases);
-        else
+        } else if (p->kind == PLAN_DIFF && json_object_get(p->body, "catalog") != NULL) {
+                json_decref(access_restore_plan(o, p->body, p->access, &p->databases));
+                access_restore_assume_database(o, &p->databases);
+        } else {
                 access_import_plan(o, p->body, p->access, &p->databases);
+        }
         json_decref(RQ_TAKE(p->body, NULL));
         p->tables = p->kind != PLAN_RESTORE ? list_tables(o, &p->databases) : NULL;
         /* A restore into an empty catalog adds everything, as the client has asked. */
@@ -449,6 +453,11 @@ static void on_planned(parsing *work, exchange *ex) {
 
 static void start_planning(exchange *ex, const Rq__AccessCatalog *access, const database_catalog *databases) {
         job *j = job_of(ex);
+        /* An older member would ignore the database, and replace all users. */
+        if (json_object_get(j->body, "database") != NULL && ex->gw->node.feature_level < MOVE_LEVEL) {
+                api_refuse(ex, 409, ERROR_UPGRADE_PENDING, "this needs version 0.7 on all members: upgrade them first");
+                return;
+        }
         planning *p = calloc(1, sizeof *p);
         if (p == NULL || catalog_copy(databases, &p->databases) < 0) {
                 free(p);

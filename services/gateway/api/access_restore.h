@@ -10,4 +10,7 @@
 json_t *access_restore_plan(access_order *o, const json_t *body, const Rq__AccessCatalog *access,
                             const database_catalog *databases);
 
+/* For the diff of such an order: if its one database doesn't exist yet, adds it to this copy of the catalog. */
+void access_restore_assume_database(access_order *o, database_catalog *databases);
+
 #endif

@@ -1,11 +1,13 @@
-/* GET /backup: an archive of all databases as of one log entry, passed on as the store makes it. */
+/* GET /backup: an archive of all databases, or of one, as of one log entry, passed on as the store makes it. */
 #include <stdio.h>
 
 #include "base/clock.h"
 #include "cluster/backend.h"
+#include "core/database_path.h"
 #include "core/param_warnings.h"
 #include "gzip/gzip.h"
 #include "request.h"
+#include "request/audit.h"
 #include "request/endpoint.h"
 
 #define PATIENCE_US (UINT64_C(3600) * 1000 * 1000) /* without `timeout`: for each database's earlier writes */
@@ -15,10 +17,13 @@ static bool skips_failed(const params *p) { return rq_bytes_equal(p->on_error, r
 /* An ignored parameter would give another backup than was meant. */
 static const char *find_problem(const params *p, char text[static PARAM_WARNING_BYTES]) {
         static const char *const allowed[] = { "compress", "vacuum", "on-error", "noleader", "min_index", "timeout",
-                                               NULL };
+                                               "databases", NULL };
+        database_name name;
         const char *other = params_find_other(p, allowed);
         if (p->on_error.size > 0 && !skips_failed(p) && !rq_bytes_equal(p->on_error, rq_bytes_text("stop")))
                 return "on-error must be stop or skip";
+        if (p->has_databases && (!database_name_read(p->databases, &name) || database_name_is_default(p->databases)))
+                return "databases must be the name of one database, other than the default one";
         if (other != NULL)
                 (void) snprintf(text, PARAM_WARNING_BYTES, "this request does not take the parameter '%s'", other);
         return other != NULL || param_warnings_refuse(p, false, text) ? text : NULL;
@@ -27,6 +32,10 @@ static const char *find_problem(const params *p, char text[static PARAM_WARNING_
 static void start(exchange *ex) {
         const params *p = &ex->params;
         Rq__Archive archive = RQ__ARCHIVE__INIT;
+        database_name name = {0};
+        if (p->has_databases && database_name_read(p->databases, &name))
+                audit_detail(ex, name.text);
+        archive.database = name.text;
         archive.vacuum = p->vacuum;
         archive.skips_failed = skips_failed(p);
         archive.with_access = rq_permissions_cover(ex->may, RQ_MAY_ACCESS);
@@ -49,14 +58,18 @@ static void complete(exchange *ex) {
         char text[PARAM_WARNING_BYTES];
         const ipc_link *store = ipc_connector_link(ex->gw->store);
         const char *problem = find_problem(&ex->params, text);
+        const unsigned minor = ex->params.has_databases ? IPC_MINOR_SINGLE_ARCHIVE : IPC_MINOR_ARCHIVES;
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);
-        else if (store != NULL && ipc_link_protocol_minor(store) < IPC_MINOR_ARCHIVES)
+        else if (store != NULL && ipc_link_protocol_minor(store) < minor)
                 api_refuse(ex, 501, ERROR_UPGRADE_PENDING, "rq-store runs an older version: restart it");
         else
                 start(ex);
 }
 
-static void sent(exchange *ex) { ex->gw->last_backup_wall_us = rq_clock_wall_us(); }
+static void sent(exchange *ex) {
+        if (!ex->params.has_databases)
+                ex->gw->last_backup_wall_us = rq_clock_wall_us();
+}
 
 const endpoint_functions archive_endpoint = { .complete = complete, .sent = sent };

@@ -1,7 +1,4 @@
-/* Finds the users and roles that exist only for one database.
- *
- * A role is *confined* to a database if it has grants there, none elsewhere, and no cluster permission. A user goes if
- * it has roles, and all are confined. A confined role goes unless a remaining user or a JWT key has it. */
+/* Removes a database's own users and roles (access_own.h). A role stays if a remaining user or a JWT key has it. */
 #ifndef RQ_GATEWAY_OWNER_REMOVAL_H
 #define RQ_GATEWAY_OWNER_REMOVAL_H
 

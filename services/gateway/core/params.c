@@ -33,7 +33,7 @@ static const struct param {
         { "session", TEXT, FIELD(session), FIELD(has_session) },
         { "fmt", TEXT, FIELD(fmt), -1 },
         { "tables", TEXT, FIELD(tables), -1 },
-        { "databases", TEXT, FIELD(databases), -1 },
+        { "databases", TEXT, FIELD(databases), FIELD(has_databases) },
         { "encoding", TEXT, FIELD(encoding), -1 },
         { "table", TEXT, FIELD(table), -1 },
         { "separator", TEXT, FIELD(separator), -1 },

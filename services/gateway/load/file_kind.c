@@ -31,8 +31,9 @@ static const struct mark {
         MARK(0, "7z\xbc\xaf\x27\x1c", "the file is a 7z archive: unpack it first"),
         MARK(0, "Rar!\x1a", "the file is a RAR archive: unpack it first"),
         MARK(0, "default.sqlite\0", "the file is a tar archive of all databases: load it with rqctl load --all FILE"),
-        MARK(TAR_MARK_AT, "ustar\0",
-             "the file is a tar archive: unpack it first"), /* the zero byte too: mustard is text */
+        MARK(TAR_MARK_AT, "ustar\0", /* the zero byte too: mustard is text */
+             "the file is a tar archive: unpack it first. If rqctl backup --with-access made it, load it with rqctl "
+             "load --with-access FILE"),
         MARK(TAR_MARK_AT, "ustar  \0", "the file is a tar archive: unpack it first"),
         MARK(0, "\xd0\xcf\x11\xe0", "the file is in an old Excel or Access format: save the sheet or table as CSV"),
         MARK(0, "Salted__", "the file is encrypted (openssl enc): decrypt it first"),

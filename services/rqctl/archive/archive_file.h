@@ -8,7 +8,7 @@
 #include "archive/scan.h"
 #include "client/io/progress.h"
 
-/* The owner sets `progress`, and zeroes the rest. */
+/* The owner sets `progress` and scan.content.is_single, and zeroes the rest. */
 typedef struct archive_file {
         progress progress;
         archive_scan scan;              /* has the content, or the problem */

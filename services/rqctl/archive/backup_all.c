@@ -1,7 +1,8 @@
-/* rqctl backup --all: downloads an archive of all databases, and verifies it on the way. */
+/* rqctl backup --all and --with-access: downloads an archive, and verifies it on the way. */
 #include <inttypes.h>
 #include <sys/stat.h>
 
+#include "archive/left_behind.h"
 #include "archive/scan.h"
 #include "archive/tasks.h"
 #include "base/cleanup.h"
@@ -12,7 +13,10 @@
 #include "gzip/gzip.h"
 #include "task/control.h"
 
+#define NEEDS_ACCESS "--with-access needs the permission access. Pass an administrator with --profile or --user"
+
 typedef struct download {
+        char path[ARCHIVE_NAME_BYTES + 32];
         FILE *file;
         gzip *gzip;      /* NULL: the file is not compressed */
         rq_buf packed;
@@ -70,7 +74,7 @@ static rq_err on_chunk(void *arg, rq_bytes chunk) {
 /* False after a message. */
 static bool receive(session *s, download *d, const char *name) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
-        const http_request request = { .method = "GET", .path = rq_bytes_text("backup?on-error=skip"),
+        const http_request request = { .method = "GET", .path = rq_bytes_text(d->path),
                                        .take = on_chunk, .take_arg = d, .endless = true };
         http_send(&s->http, &request, &answer);
         progress_clear(&d->progress);
@@ -86,6 +90,10 @@ static bool receive(session *s, download *d, const char *name) {
         else if (answer.status == 404 && answer.body.size == 0)
                 session_error(s, "the node has no /backup: upgrade it to rq 0.5 or later, or back up each database "
                                  "with --database NAME");
+        else if (answer.status == 400 && d->scan.content.is_single)
+                session_error(s, "the node cannot make an archive of one database: upgrade it to rq 0.7 or later");
+        else if (answer.error == ERROR_NO_DATABASE && d->scan.content.is_single)
+                session_error(s, "there is no such database: rqctl database list shows the names");
         else if (answer.status == 0 && d->scan.offset > 0 && !answer.cancelled)
                 session_error(s, "the backup was interrupted; the node's log may say why. Try again (%s)",
                               answer.problem);
@@ -94,7 +102,22 @@ static bool receive(session *s, download *d, const char *name) {
         return false;
 }
 
-static void report(control *c, const archive *a, const char *name) {
+static void report_single(control *c, const archive *a, const char *name) {
+        const archive_database *d = &a->databases[0];
+        if (a->access.size == 0) {
+                session_error(&c->s, "the archive has no users, and cannot be loaded: " NEEDS_ACCESS);
+                return;
+        }
+        left_behind_warn(c, a);
+        if (settings_get(&d->settings, DB_SETTING_READ_ONLY) == 0)
+                session_warning(&c->s, "the database still accepts writes, which the archive will lack. To move it, "
+                                "first run rqctl database read-only %s on", d->name);
+        if (strcmp(name, "-") != 0)
+                control_done(c, "Backed up the database %s with its settings and own users to %s, as of log index %"
+                             PRIu64 ".", d->name, name, a->index);
+}
+
+static void report_all(control *c, const archive *a, const char *name) {
         name_list failed = {0};
         const bool is_stdout = strcmp(name, "-") == 0;
         for (const archive_database *d = a->databases; d < a->databases + a->count; d++) {
@@ -114,6 +137,10 @@ static void report(control *c, const archive *a, const char *name) {
                 control_done(c, "Backed up %zu database%s%s to %s, as of log index %" PRIu64 ".", a->count,
                              a->count > 1 ? "s" : "", a->access.size > 0 ? " with users, roles and tokens" : "", name,
                              a->index);
+}
+
+static void report(control *c, const archive *a, const char *name) {
+        (a->is_single ? report_single : report_all)(c, a, name);
 }
 
 static void save(control *c, download *d, const char *name) {
@@ -136,10 +163,23 @@ static void save(control *c, download *d, const char *name) {
                 report(c, &d->scan.content, f.name);
 }
 
+/* A damaged database fails a single archive, which has no others to save. */
+static void choose_databases(control *c, download *d) {
+        d->scan.content.is_single = c->access.with_access;
+        if (c->access.with_access)
+                (void) snprintf(d->path, sizeof d->path, "backup?databases=%s", c->s.http.database.name);
+        else
+                (void) snprintf(d->path, sizeof d->path, "backup?on-error=skip");
+        c->s.http.database = (database_choice) {0};
+}
+
 void control_backup_all(control *c, int count, char **words) {
         RQ_CLEANUP(download_done) download d = { .file = c->s.out, .progress.is_quiet = c->s.json_errors };
         const char *name = words[count - 1], *suffix = strrchr(name, '.') ?: "";
-        if ((strcmp(suffix, ".gz") == 0 || strcmp(suffix, ".tgz") == 0) && gzip_new(GZIP_DEFLATE, &d.gzip) < 0)
+        choose_databases(c, &d);
+        if (c->access.with_access && user_lacks_permission(&c->s, "access", false))
+                session_error(&c->s, NEEDS_ACCESS);
+        else if ((strcmp(suffix, ".gz") == 0 || strcmp(suffix, ".tgz") == 0) && gzip_new(GZIP_DEFLATE, &d.gzip) < 0)
                 session_error(&c->s, "out of memory");
         else if (strcmp(name, "-") != 0)
                 save(c, &d, name);

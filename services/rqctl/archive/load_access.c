@@ -19,6 +19,8 @@ bool load_access_replaces(const control *c) { return has_mode(c, "replace"); }
 const char *load_access_question(const control *c, const archive *a) {
         if (a->access.size == 0 || has_mode(c, "skip"))
                 return "";
+        if (a->is_single)
+                return " It also adds that database's users, roles and tokens.";
         return load_access_replaces(c) ? " It also replaces all users, roles and tokens, and undoes later revocations."
                                        : " If the cluster has never had users, it gets those of the archive.";
 }
@@ -77,11 +79,14 @@ void load_access_warn_of_grants(control *c, const archive *a) {
         }
 }
 
-static rq_err write_body(const control *c, rq_bytes catalog, rq_buf *body) {
+static rq_err write_body(const control *c, const archive *a, rq_buf *body) {
+        const rq_bytes catalog = rq_buf_bytes(&a->access);
         const rq_err r = rq_buf_append_text(body, "{\"catalog\":\"") ?: rq_buf_reserve(body, BASE64_SIZE(catalog.size));
         if (r < 0)
                 return r;
         body->size += base64_encode(catalog, body->data + body->size);
+        if (a->is_single)
+                return rq_buf_printf(body, "\",\"database\":\"%s\"}", a->databases[0].name);
         return rq_buf_printf(body, "\",\"replace\":%s}", load_access_replaces(c) ? "true" : "false");
 }
 
@@ -92,21 +97,35 @@ static void report(control *c, const reply *r) {
         reply_report(c, r, "Restored the users, roles and tokens.");
 }
 
-static void restore(control *c, rq_bytes catalog) {
+/* False after a message. Sets r->root if the request has succeeded. */
+static bool send_catalog(control *c, const char *path, const archive *a, reply *r) {
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
-        RQ_CLEANUP(reply_done) reply r = {0};
-        if (write_body(c, catalog, &body) < 0) {
+        if (write_body(c, a, &body) < 0) {
                 session_error(&c->s, NOT_RESTORED ": out of memory");
-                return;
+                return false;
         }
-        http_send(&c->s.http, &(http_request) { .method = "POST", .path = rq_bytes_text("access/restore"),
-                                                .type = "application/json", .body = rq_buf_bytes(&body) }, &r.answer);
+        http_send(&c->s.http, &(http_request) { .method = "POST", .path = rq_bytes_text(path),
+                                                .type = "application/json", .body = rq_buf_bytes(&body) }, &r->answer);
+        if (r->answer.status == 200)
+                (void) answer_tree_read(&r->tree, &r->answer.body, JSON_NO_BLOBS, &r->root);
+        return true;
+}
+
+static rq_bytes cause_of(const reply *r) {
+        rq_bytes cause = rq_buf_bytes(&r->answer.body);
+        cause.size -= cause.size > 0 && cause.data[cause.size - 1] == '\n';
+        return cause;
+}
+
+static void restore(control *c, const archive *a) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        if (!send_catalog(c, "access/restore", a, &r))
+                return;
         if (r.answer.error == ERROR_CONFLICT && !load_access_replaces(c)) {
-                rq_bytes cause = rq_buf_bytes(&r.answer.body);
-                cause.size -= cause.size > 0 && cause.data[cause.size - 1] == '\n';
+                const rq_bytes cause = cause_of(&r);
                 session_warning(&c->s, NOT_RESTORED ": %.*s. Databases that this load created have no grants. To "
                                 "restore the users anyway, pass --access replace", TEXT_OF(cause));
-        } else if (r.answer.status == 200 && answer_tree_read(&r.tree, &r.answer.body, JSON_NO_BLOBS, &r.root) >= 0) {
+        } else if (r.root != NULL) {
                 report(c, &r);
         } else {
                 session_refused(&c->s, &r.answer, true);
@@ -124,5 +143,46 @@ void load_access(control *c, const archive *a, bool has_databases) {
         else if (a->access.size > 0 && !has_databases)
                 session_warning(&c->s, NOT_RESTORED ", because their grants need all databases");
         else if (a->access.size > 0)
-                restore(c, rq_buf_bytes(&a->access));
+                restore(c, a);
+}
+
+static bool mentions(rq_bytes cause, const char *text) {
+        return cause.size > 0 && memmem(cause.data, cause.size, text, strlen(text)) != NULL;
+}
+
+static const char *remedy_for(rq_bytes cause) {
+        if (mentions(cause, "is in use here"))
+                return ". If an earlier load of this archive added that role, that load is complete. Otherwise choose "
+                       "another name with --database";
+        if (mentions(cause, "already exists") || mentions(cause, "same public key"))
+                return ". Remove it from this cluster, or replace it in the source cluster, and take another backup";
+        return "";
+}
+
+bool load_access_may_add(control *c, const archive *a) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        if (!send_catalog(c, "access/diff", a, &r) || r.root != NULL)
+                return r.root != NULL;
+        const rq_bytes cause = cause_of(&r);
+        if (r.answer.status != 400)
+                session_refused(&c->s, &r.answer, false);
+        else if (mentions(cause, "must be an export"))
+                session_error(&c->s, "nothing was loaded: upgrade this cluster to rq 0.7 or later first");
+        else
+                session_error(&c->s, "nothing was loaded: %.*s%s", TEXT_OF(cause), remedy_for(cause));
+        return false;
+}
+
+bool load_access_add(control *c, const archive *a) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        if (!send_catalog(c, "access/restore", a, &r))
+                return false;
+        if (r.root != NULL) {
+                report(c, &r);
+                return true;
+        }
+        session_refused(&c->s, &r.answer, true);
+        session_error(&c->s, "the database \"%s\" is loaded, but %s. Repeat the command with --replace",
+                      a->databases[0].name, reply_is_in_doubt(&r) ? "may lack its users" : "lacks its users");
+        return false;
 }

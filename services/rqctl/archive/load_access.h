@@ -1,4 +1,4 @@
-/* rqctl load --all: the archive's users, roles and tokens. */
+/* rqctl load --all and --with-access: the archive's users, roles and tokens. */
 #ifndef RQ_RQCTL_ARCHIVE_LOAD_ACCESS_H
 #define RQ_RQCTL_ARCHIVE_LOAD_ACCESS_H
 
@@ -17,5 +17,10 @@ void load_access_warn_of_grants(control *c, const archive *a);
 
 /* Restores them as --access says, or warns that it doesn't. has_databases: all loads have succeeded. */
 void load_access(control *c, const archive *a, bool has_databases);
+
+/* For a single archive. The first asks whether the cluster would accept its users, also if the database doesn't exist
+ * yet, and the second adds them. False after a message. */
+bool load_access_may_add(control *c, const archive *a);
+bool load_access_add(control *c, const archive *a);
 
 #endif

@@ -36,6 +36,7 @@ typedef struct access_options {
         const char *roles, *claims;   /* separated by commas */
         const char *expires, *comment, *owner;
         const char *load_mode;        /* --access: "replace" or "skip" */
+        bool with_access;             /* of backup and load: the file is an archive of one database */
         bool no_password;
         bool repeats_list;            /* --role, --claims or --table was given twice */
 } access_options;
@@ -81,7 +82,7 @@ typedef struct control {
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
         bool strict;            /* of undo */
         const char *as_of;      /* --as-of, or NULL */
-        bool once, replace;     /* of mirror; replace also of restore and install */
+        bool once, replace;     /* of mirror; replace also of restore, install and load */
         mirror_options mirror;
         restore_choice restore;
         database_options databases;
@@ -91,6 +92,9 @@ typedef struct control {
         migrate_options migrate;
         uint64_t checked_options; /* which were given, of those that only some tasks accept (options.c) */
 } control;
+
+/* Whether the task's run_all runs, which asks its own question, and names its databases itself. */
+static inline bool control_uses_archive(const control *c) { return c->all || c->access.with_access; }
 
 /* words[0] is the last word of the command's name; there are count and a NULL. What fails is told by session_error().
  */

@@ -95,6 +95,8 @@ rq_err access_describe(const Rq__AccessOperation *op, rq_buf *out) {
         line *l = &(line) { .out = out };
         if (op->kind == KIND(ENABLE) || op->kind == KIND(DISABLE)) {
                 put(l, op->kind == KIND(ENABLE) ? "enable access control" : "disable access control");
+        } else if (op->kind == KIND(RESTORE) && op->database[0] != '\0') {
+                put_named(l, "add the roles, users, tokens and JWT keys of an archive for database ", op->database);
         } else if (op->kind == KIND(RESTORE)) {
                 put(l, "replace all roles, users, tokens and JWT keys with those of an archive");
         } else if (op->kind == KIND(GRANT) || op->kind == KIND(REVOKE)) {

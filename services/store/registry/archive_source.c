@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "access_archive.h"
+#include "access_own.h"
 #include "base/cleanup.h"
 #include "log/log.h"
 
@@ -29,26 +30,46 @@ static void add(archive_source *s, const catalog_entry *entry, uint64_t *numbers
         s->entries[s->content.count++] = *entry;
 }
 
+static rq_err add_all(archive_source *s, bool with_access, uint64_t *numbers) {
+        const database_catalog *c = router_catalog(s->router);
+        add(s, registry_entry(router_registry(s->router), DEFAULT_DATABASE), numbers);
+        for (size_t i = 0; i < c->count; i++)
+                if (c->entries[i].state == DATABASE_LIVE)
+                        add(s, &c->entries[i], numbers);
+        return with_access && access_is_in_use(access_catalog_content(c->access))
+                       ? catalog_encode(c, &s->content.access)
+                       : RQ_OK;
+}
+
+static rq_err add_single(archive_source *s, const char *name, bool with_access, uint64_t *numbers) {
+        const database_catalog *c = router_catalog(s->router);
+        const catalog_entry *entry = catalog_find_live(c, name);
+        if (entry == NULL)
+                return RQ_ENOENT;
+        add(s, entry, numbers);
+        return with_access ? access_encode_own(c, entry, &s->content.access) : RQ_OK;
+}
+
 static rq_err begin(archive_source *s, cuts *all, const Rq__Archive *options) {
         const database_catalog *c = router_catalog(s->router);
         const Rq__AccessCatalog *access = access_catalog_content(c->access);
-        RQ_CLEANUP(rq_freep) uint64_t *numbers = calloc(c->count + 1, sizeof *numbers);
-        s->entries = calloc(c->count + 1, sizeof *s->entries);
+        const bool is_single = options->database[0] != '\0';
+        const size_t capacity = is_single ? 1 : c->count + 1;
+        RQ_CLEANUP(rq_freep) uint64_t *numbers = calloc(capacity, sizeof *numbers);
+        s->entries = calloc(capacity, sizeof *s->entries);
         s->content = (archive) {
-                .databases = calloc(c->count + 1, sizeof(archive_database)), .index = c->index,
+                .databases = calloc(capacity, sizeof(archive_database)), .index = c->index, .is_single = is_single,
                 .access_enabled = access != NULL && access->enabled,
                 .omits_users = access_is_in_use(access) && !options->with_access,
         };
         if (numbers == NULL || s->entries == NULL || s->content.databases == NULL)
                 return RQ_ENOMEM;
-        if (access_is_in_use(access) && options->with_access && catalog_encode(c, &s->content.access) < 0)
-                return RQ_ENOMEM;
-        add(s, registry_entry(router_registry(s->router), DEFAULT_DATABASE), numbers);
-        for (size_t i = 0; i < c->count; i++)
-                if (c->entries[i].state == DATABASE_LIVE)
-                        add(s, &c->entries[i], numbers);
-        const bool is_plain = options->plain_if_alone && !options->skips_failed && s->content.count == 1 &&
-                              s->content.access.size == 0 && c->default_switches == 0;
+        const rq_err r = is_single ? add_single(s, options->database, options->with_access, numbers)
+                                   : add_all(s, options->with_access, numbers);
+        if (r < 0)
+                return r;
+        const bool is_plain = options->plain_if_alone && !options->skips_failed && !is_single &&
+                              s->content.count == 1 && s->content.access.size == 0 && c->default_switches == 0;
         s->job = (archive_job) { .index = c->index, .vacuumed = options->vacuum, .is_plain = is_plain };
         s->skips_failed = options->skips_failed;
         return cut_begin(all, c->index, numbers, s->content.count, options->vacuum, &s->job.cut);

@@ -1,5 +1,5 @@
-/* The databases of an archive that is being exported: all that are live at the router's position, as of that position.
- * The owner runs an archive_job for one after the other. All calls are the loop's. */
+/* The databases of an archive that is being exported: all that are live at the router's position, as of that position,
+ * or one of them. The owner runs an archive_job for one after the other. All calls are the loop's. */
 #ifndef RQ_STORE_ARCHIVE_SOURCE_H
 #define RQ_STORE_ARCHIVE_SOURCE_H
 
@@ -8,7 +8,8 @@
 
 typedef struct archive_source archive_source;
 
-/* It must be freed before the router closes. Errors: RQ_EFULL (CUTS_MAX are under way), RQ_ENOMEM. */
+/* It must be freed before the router closes. Errors: RQ_EFULL (CUTS_MAX are under way), RQ_ENOENT (the
+ * options name a database that is not live), RQ_ENOMEM. */
 rq_err archive_source_new(router *r, cuts *all, const Rq__Archive *options, archive_source **ret_source);
 archive_source *archive_source_free(archive_source *s);
 

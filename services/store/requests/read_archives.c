@@ -26,6 +26,10 @@ bool read_begin_archive(reads *r, read_request *q, uint64_t deadline_us) {
         const rq_err e = may_take_cut(r, q) ? archive_source_new(r->router, r->main->options.applier.cuts,
                                                                  q->job.query->exported->archive, &q->archive)
                                             : RQ_EFULL;
+        if (e == RQ_ENOENT) {
+                read_refuse(r, q, RQ__REQUEST_FAILED__REASON__NO_DATABASE, "no such database");
+                return false;
+        }
         if (e < 0) {
                 read_refuse(r, q, RQ__REQUEST_FAILED__REASON__OVERLOADED,
                             e == RQ_EFULL ? "too many backups of all databases are under way" : "out of memory");

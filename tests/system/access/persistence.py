@@ -262,6 +262,8 @@ def an_archive_moves_users_to_a_new_cluster(c):
     source.role("shop", grant("select", "shop"), audit=True)
     source.user("carol", "shop", password="carol's password")
     root = source.member("root", permissions=["all"])
+    keyed = ("POST", "/db/execute", ["CREATE TABLE once(x)"], {"Idempotency-Key": "once"})
+    first = root.json(*keyed)
     file, redirected = (pathlib.Path(source.node.work_dir, name) for name in ("all.tgz", "redirected.tar"))
     rqctl(c, source, "backup", "--all", file, says="with users")
     with redirected.open("wb") as output:
@@ -277,6 +279,7 @@ def an_archive_moves_users_to_a_new_cluster(c):
     check_refuses(c, node, kept)
     rqctl(c, admin, *load, says="repeat any later revocations")
     check_node(c, node, kept, revoked)
+    c.check(root.on(node).json(*keyed) == first, "a retry gets its first response")
     c.check(status_of(admin.using(harness.basic("carol", "carol's password")).within("shop")) == 200, "passwords and grants work")
     c.check(admin.json("GET", "/databases/shop")["id"] != source.json("GET", "/databases/shop")["id"], "although the number differs")
     for path in ("/access/export", "/access/users", "/access/tokens"):

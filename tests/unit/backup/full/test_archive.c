@@ -139,11 +139,29 @@ static void test_an_altered_member_is_refused_with_chunks_of_any_size(void **sta
         assert_int_equal(scan_in_chunks(&made, made.size), RQ_ECORRUPT);
 }
 
+static void test_a_single_archive_is_readable_but_no_backup_of_a_cluster(void **state) {
+        RQ_CLEANUP(rq_closep) int fd = open(RQ_GOLDEN_DIR "/archive-single.v3.tar", O_CLOEXEC | O_RDONLY);
+        RQ_CLEANUP(archive_scan_done) archive_scan scan = { .content.is_single = true };
+        RQ_CLEANUP(archive_done) archive whole = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
+        uint8_t block[TAR_BLOCK_BYTES];
+        (void) state;
+        for (ssize_t size = 0; (size = read(fd, block, sizeof block)) > 0;)
+                assert_int_equal(archive_scan_add(&scan, rq_bytes_of(block, (size_t) size)), RQ_OK);
+        assert_int_equal(archive_scan_end(&scan), RQ_OK);
+        assert_int_equal(scan.content.count, 1);
+        assert_string_equal(scan.content.databases[0].name, "shop");
+        assert_int_equal(settings_get(&scan.content.databases[0].settings, DB_SETTING_SIZE_LIMIT), 1 << 20);
+        assert_true(scan.content.access.size > 0);
+        assert_int_equal(archive_read(fd, true, &whole, &problem), RQ_ECORRUPT);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_golden_samples_stay_readable),
                 cmocka_unit_test(test_every_truncation_is_refused),
                 cmocka_unit_test(test_an_altered_member_is_refused_with_chunks_of_any_size),
+                cmocka_unit_test(test_a_single_archive_is_readable_but_no_backup_of_a_cluster),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
