@@ -99,7 +99,7 @@ tags:
       |---|---|
       | retrying a Hrana request | Writes that already completed return their stored results, and the remaining statements run |
       | Hrana returned `SQLITE_BUSY` | You can reuse the key |
-      | the response to a Hrana `COMMIT` was lost | Resend the request with the same `baton`. If you get 404, the transaction was rolled back: run it again with a new key. If the database has since moved to another cluster, look for its rows first |
+      | the response to a Hrana `COMMIT` was lost | Resend the request with the same `baton`. If you get 404, the transaction was rolled back: run it again with a new key. If the database has since moved to another cluster, you can get 400, and must look for its rows |
       | a Hrana retry that uses `sql_id` gets 409 | The stream's stored SQL no longer exists. Resend the request with the same key, and with `sql` in place of `sql_id` |
   - name: Legacy libSQL API
     description: |

@@ -13,8 +13,10 @@
 #define DATABASE_OTHER_SELECTORS "X-Namespace-Bin, the host name or rq-proxy -database"
 #define DATABASE_NAMES_DIFFER \
         "the path and X-Namespace name different databases (" DATABASE_OTHER_SELECTORS " may stand for X-Namespace)"
-#define DATABASE_TOKEN_IS_FOREIGN(what) \
-        "this " what " belongs to another database, or to one that was dropped. Nothing was done"
+/* The token may have committed before its database was moved here, and got another number. */
+#define DATABASE_TOKEN_IS_FOREIGN(what)                                                                                \
+        "this " what " belongs to another database, or to one that was dropped. Nothing was done by this request. "    \
+        "If it is a retry, an earlier attempt may have been applied: check that before you repeat the write"
 
 typedef struct database_name { char text[DATABASE_NAME_BYTES_MAX + 1]; } database_name;
 

@@ -20,9 +20,13 @@ from cli.certificates import Operator
 from cluster_nodes import wait_for
 from rqnode import HANG, Client, free_port
 
+
+def statement(sql):
+    return {"type": "execute", "stmt": {"sql": sql}}
+
+
 SALE = ("POST", "/db/execute", ["INSERT INTO t VALUES('sale')"], {"Idempotency-Key": "sale"})
-PIPELINE = ("POST", "/v3/pipeline", {"requests": [{"type": "execute", "stmt": {"sql": "INSERT INTO t VALUES('pipe') RETURNING rowid"}}, {"type": "close"}]},
-            {"Idempotency-Key": "pipe"})
+PIPELINE = ("POST", "/v3/pipeline", {"requests": [statement("INSERT INTO t VALUES('pipe') RETURNING rowid"), {"type": "close"}]}, {"Idempotency-Key": "pipe"})
 LISTS = ("/access/export", "/access/tokens")
 
 
@@ -58,6 +62,9 @@ def the_documented_procedure(c):
     for _ in range(40):     # the source's log gets longer than the destination's
         eve.sql("INSERT INTO t VALUES(1)")
     sale, piped = eve.json(*SALE), eve.json(*PIPELINE)["results"]
+    baton = eve.json("POST", "/v3/pipeline", {"requests": [statement("BEGIN"), statement("INSERT INTO t VALUES('open')")]})["baton"]
+    commit = ("POST", "/v3/pipeline", {"baton": baton, "requests": [statement("COMMIT")]}, {"Idempotency-Key": "commit"})
+    eve.json(*commit)
     stream = eve.request("GET", "/db/changes?once&from=0")
     position = int(re.findall(rb'"index":(\d+)', stream.body)[-1]) + 1
     mirror = "rqctl --profile {}/admin.profile --database shop-eve mirror --once eve.db"
@@ -70,7 +77,9 @@ def the_documented_procedure(c):
     for step in (compare, allow):
         c.expect(0, step)
     c.check(moved.json(*SALE) == sale and moved.json(*PIPELINE)["results"] == piped, "retries get their first responses")
-    c.check(moved.rows("SELECT count(*) FROM t") == [(42,)], "and write nothing")
+    retried = moved.request(*commit)
+    c.check(retried.status == 400 and b"may have been applied" in retried.body, f"a retried commit is not reported as failed: {retried.body}")
+    c.check(moved.rows("SELECT count(*) FROM t") == [(43,)], "and write nothing")
     moved.sql("INSERT INTO t VALUES('new')")
     c.check(status(moved.within("shop-joe")) == 403, "the token reaches no neighbor")
     entry = new.json("GET", "/databases/shop-eve")

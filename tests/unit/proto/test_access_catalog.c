@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "access_changes.h"
+#include "access_own.h"
 #include "base/checksum.h"
 #include "base/cleanup.h"
 #include "load_chunk.h"
@@ -358,8 +359,8 @@ static void test_a_restore_adopts_a_later_catalog(void **state) {
         assert_int_equal(privileges_of("alice", lost, "t"), 0);
 }
 
-static error_code restore_archive(const rq_buf *file, bool replaces) {
-        Rq__AccessOperation op = step_message(&(access_step) STEP(RESTORE, NULL)), *list = &op;
+static error_code restore_for(const char *database, const rq_buf *file, bool replaces) {
+        Rq__AccessOperation op = step_message(&(access_step) STEP(RESTORE, NULL, .database = database)), *list = &op;
         Rq__AccessChange access = RQ__ACCESS_CHANGE__INIT;
         Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
         uint8_t body[2048];
@@ -371,6 +372,8 @@ static error_code restore_archive(const rq_buf *file, bool replaces) {
         change.access = &access;
         return apply_bytes(rq_bytes_of(body, rq__catalog_change__pack(&change, body)));
 }
+
+static error_code restore_archive(const rq_buf *file, bool replaces) { return restore_for(NULL, file, replaces); }
 
 static void test_an_archive_maps_grants_by_name(void **state) {
         RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
@@ -428,6 +431,72 @@ static void test_an_archive_revives_nothing_unless_it_replaces(void **state) {
         expect(NONE, STEP(ENABLE, NULL));
         assert_int_equal(restore_archive(&disabled, false), ERROR_CONFLICT);
         assert_int_equal(restore_archive(&file, false), ERROR_NONE);
+}
+
+static void test_restored_users_keep_their_ids_from_level_8_on(void **state) {
+        RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
+        (void) state;
+        make_alice();
+        RIGHTS(before, "alice", "t1", 0);
+        const uint64_t user = content()->users[0]->id, key = content()->keys[0]->id;
+        assert_int_equal(catalog_encode(&c, &file), RQ_OK);
+        for (level = MOVE_LEVEL - 1; level <= MOVE_LEVEL; level++) {
+                assert_int_equal(restore_archive(&file, true), ERROR_NONE);
+                assert_int_equal(content()->users[0]->id == user, level == MOVE_LEVEL);
+                assert_int_equal(content()->keys[0]->id == key, level == MOVE_LEVEL);
+                assert_true(is_stale(&before));
+        }
+}
+
+/* Only the role r0 and its user u0 may have rights outside the database. */
+static void check_stays_in(uint64_t database) {
+        const Rq__AccessCatalog *a = content();
+        for (size_t i = 0; i < a->n_roles; i++) {
+                assert_true((a->roles[i]->permissions != 0) == (strcmp(a->roles[i]->name, "r0") == 0));
+                for (size_t k = 0; k < a->roles[i]->n_grants; k++)
+                        assert_int_equal(a->roles[i]->grants[k]->database, database);
+        }
+        for (size_t i = 0; i < a->n_users; i++)
+                assert_true(access_list_has(a->users[i]->roles, a->users[i]->n_roles, rq_bytes_text("r0")) ==
+                            (strcmp(a->users[i]->name, "u0") == 0));
+        for (size_t i = 0; i < a->n_tokens; i++)
+                assert_string_not_equal(a->tokens[i]->user, "u0");
+        for (size_t i = 0; i < a->n_keys; i++)
+                assert_string_not_equal(a->keys[i]->role, "r0");
+}
+
+/* One flipped bit turns a name in the archive into that of the destination's user or role. */
+static void test_a_single_archive_gets_no_rights_elsewhere(void **state) {
+        RQ_CLEANUP(rq_buf_done) rq_buf file = {0};
+        RQ_CLEANUP(catalog_done) database_catalog destination = {0};
+        size_t accepted = 0;
+        (void) state;
+        level = MOVE_LEVEL;
+        make_alice();
+        const uint64_t source = change_database(OP(CREATE), "shop");
+        expect(NONE, STEP(CREATE_ROLE, "r1"), STEP(GRANT, "r1", .privileges = PRIVILEGE_SELECT, .database = "shop"),
+               STEP(CREATE_USER, "u1", .roles = { "r1" }), STEP(CREATE_TOKEN, "t2", .user = "u1"),
+               STEP(CREATE_KEY, "k1", .roles = { "r1" }));
+        assert_int_equal(access_encode_own(&c, catalog_find(&c, source), &file), RQ_OK);
+        catalog_done(&c);
+
+        expect(NONE, STEP(ENABLE, NULL), STEP(CREATE_ROLE, "r0", .permissions = 1 << 7),
+               STEP(CREATE_USER, "u0", .roles = { "r0" }));
+        const uint64_t target = change_database(OP(CREATE), "moved");
+        assert_int_equal(catalog_copy(&c, &destination), RQ_OK);
+        assert_int_equal(restore_for("moved", &file, false), ERROR_NONE);
+        assert_true(content()->n_users == 2 && content()->n_tokens == 1 && content()->n_keys == 1);
+        assert_int_equal(restore_for("moved", &file, false), ERROR_CONFLICT);
+        for (size_t bit = 16 * 8; bit < file.size * 8; bit++) {
+                catalog_done(&c);
+                assert_int_equal(catalog_copy(&destination, &c), RQ_OK);
+                file.data[bit / 8] ^= (uint8_t) (1U << bit % 8);
+                rq_put_u32(file.data + 12, rq_crc32c(0, file.data + 16, file.size - 16));
+                accepted += restore_for("moved", &file, false) == ERROR_NONE;
+                file.data[bit / 8] ^= (uint8_t) (1U << bit % 8);
+                check_stays_in(target);
+        }
+        assert_true(accepted > 0);
 }
 
 static bool query_has_hash(bool access, uint64_t known_index) {
@@ -490,6 +559,8 @@ int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
         const struct CMUnitTest tests[] = {
                 TEST(test_an_archive_maps_grants_by_name), TEST(test_an_archive_revives_nothing_unless_it_replaces),
+                TEST(test_restored_users_keep_their_ids_from_level_8_on),
+                TEST(test_a_single_archive_gets_no_rights_elsewhere),
                 TEST(test_bad_operations_are_refused),
                 TEST(test_a_database_and_its_owner_come_together),
                 TEST(test_grants_follow_the_number_of_a_database),
