@@ -72,6 +72,7 @@ typedef enum error_effect {
         X(TRANSACTION_LEFT_OPEN, STATEMENT)                                                                            \
         X(UNCLASSIFIED, STATEMENT)                                                                                     \
         X(WRITE_IN_QUERY, STATEMENT)                                                                                   \
+        X(WRITE_TOO_LARGE, STATEMENT)                                                                                  \
                                                                                                                        \
         X(DATABASE_DAMAGED, RETRY)                                                                                     \
         X(DISK_FULL, RETRY)                                                                                            \

@@ -28,6 +28,7 @@ enum {
         DETOUR_LEVEL           = 8, /* the leader passes on messages between the gateways of read replicas */
         QUEUED_LOCK_LEVEL      = 8, /* a request for the write lock waits for as long as the coordinator probes */
         REPLICAS_LEVEL         = 8, /* read replicas call only voters, and nobody calls them; there may be over 31 */
+        WRITE_BUDGET_LEVEL     = 8, /* a database's size limit also bounds a single write */
         REPAIR_LEVEL           = 8, /* a store repairs one database from any other member's store */
         MOVE_LEVEL             = 8, /* one database's users can be added from an archive, and restored users keep ids */
 

@@ -63,7 +63,7 @@ typedef struct resource {
         /* rq-store */                                                                                                 \
         X(READER_THREADS, "reader_threads", "reader threads", false, 0, "-db-max-ro-conns", 25,                        \
           "the read is waiting for a thread", "run fewer slow reads at once")                                          \
-        X(READ_MEMORY, "read_memory_bytes", "memory for reads", true, 0, "-max-read-memory", 25,                       \
+        X(READ_MEMORY, "read_memory_bytes", "memory for reads", true, 0, "-max-read-memory", 50,                       \
           "the reads under way need more memory than -max-read-memory: try again, or let them sort, group and "        \
           "join less", "run fewer large reads at once")                                                                \
         X(TRANSACTIONS, "transactions", "open transactions", false, 0, "-max-transactions", 50,                        \

@@ -11,6 +11,8 @@ bool retry_is_transient(const http_answer *answer) {
                 return !answer->cancelled && !answer->failed_in_tls && !answer->not_http;
         if (answer->error == ERROR_NONE) /* from a load balancer */
                 return answer->status >= 502 && answer->status <= 504;
+        if (answer->status == 200 && answer->error == ERROR_DISK_FULL) /* skipped: it would fill every disk again */
+                return false;
         const error_effect effect = error_code_effect(answer->error);
         return effect == EFFECT_RETRY || effect == EFFECT_UNKNOWN || effect == EFFECT_APPLIED;
 }

@@ -1,5 +1,7 @@
 #include "cluster/backend.h"
 
+#include <stdio.h>
+
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/access_refresh.h"
@@ -10,6 +12,8 @@
 #include "cluster/size_trials.h"
 #include "cluster/write_locks.h"
 #include "cluster/writers.h"
+#include "log/log_fields.h"
+#include "log/log_record.h"
 #include "messages/statement.h"
 #include "request/audit.h"
 #include "request/endpoint.h"
@@ -332,6 +336,24 @@ static void on_stale_rights(exchange *ex) {
 
 /* --- outcomes --------------------------------------------------------------- */
 
+/* The store logs such a write too, but an entry doesn't name a user of the -auth file. */
+static void log_if_too_large(exchange *ex, const result_header *result) {
+        const error_code error = result->status.error;
+        if (!result->last || ex->identity != NULL || ex->user.size == 0 ||
+            (error != ERROR_WRITE_TOO_LARGE && error != ERROR_WRITE_SKIPPED && error != ERROR_DISK_FULL))
+                return;
+        const char *name = ex->database_name.text[0] != '\0' ? ex->database_name.text : DEFAULT_DATABASE_NAME;
+        char text[512];
+        rq_log_fields fields;
+        rq_log_fields_begin(&fields, error == ERROR_WRITE_TOO_LARGE ? RQ_MSG_WRITE_TOO_LARGE : RQ_MSG_ENTRY_OBSTACLE);
+        rq_log_fields_number(&fields, RQ_FIELD_INDEX, result->index);
+        rq_log_fields_text(&fields, RQ_FIELD_DATABASE, rq_bytes_text(name));
+        rq_log_fields_text(&fields, RQ_FIELD_USER, rq_buf_bytes(&ex->user));
+        (void) snprintf(text, sizeof text, "A write has failed with %s (database \"%s\", user \"%.*s\")",
+                        error_code_name(error), name, (int) ex->user.size, (const char *) ex->user.data);
+        gateway_log_fields(ex->gw, fields.list, text);
+}
+
 void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece) {
         writers_end_write(ex);
         size_trials_leave(ex);
@@ -351,6 +373,7 @@ void backend_on_result(exchange *ex, const result_header *result, rq_bytes piece
         }
         if (result->status.error != ERROR_NONE) {
                 tally_failure(ex, result->status.error);
+                log_if_too_large(ex, result);
                 if (ex->identity != NULL)
                         audit_denied_statements(ex, piece);
         }

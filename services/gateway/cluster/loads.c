@@ -364,7 +364,7 @@ static void on_answer(load *l, char kind, error_code error, rq_bytes rest) {
         (void) snprintf(text, sizeof text, "%s: %.*s", nothing_done(l), (int) rest.size, (const char *) rest.data);
         l->last_sent = true; /* the store has given it up by itself */
         if (kind == LOAD_REFUSED)
-                fail(l, 503, ERROR_LOAD_ABORTED, text);
+                fail(l, 503, error == ERROR_WRITE_SKIPPED ? error : ERROR_LOAD_ABORTED, text);
         else if (error == ERROR_READ_ONLY)
                 fail(l, 409, error, text);
         else

@@ -14,6 +14,7 @@ void tally_failure(exchange *ex, error_code error) {
                 [ERROR_OVERLOADED] = true, [ERROR_RATE_LIMITED] = true, [ERROR_READ_MEMORY_EXCEEDED] = true,
                 [ERROR_READ_ONLY] = true, [ERROR_REQUEST_TOO_LARGE] = true, [ERROR_RESULT_TOO_LARGE] = true,
                 [ERROR_SQLITE_AUTH] = true, [ERROR_SQLITE_READONLY] = true, [ERROR_STEP_BUDGET_EXCEEDED] = true,
+                [ERROR_WRITE_TOO_LARGE] = true,
         };
         ex->tally.errors = 1;
         ex->tally.refusals |= refuses[error];

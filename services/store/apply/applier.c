@@ -214,6 +214,7 @@ rq_err applier_new(files *f, const store_state *state, const applier_options *op
         a->files = f;
         a->state = *state;
         a->options = *options;
+        a->too_large_log = (rq_log_limit) { .interval_ms = 10000, .burst = 3 };
         a->changes.history_bytes_max = options->history_changes_bytes_max;
         atomic_store(&a->entry.hi, state->index);
         atomic_store(&a->written_index, store_state_changed_index(state));
@@ -435,29 +436,16 @@ static void keep_marks(batch *b) {
 
 /* --- what can't be applied -------------------------------------------------------- */
 
-/* Logs what has become of an entry, and names its statement, since the record is at hand. */
-static void say(applier *a, const record *rec, const char *what) {
-        char shape[SQL_SHAPE_BYTES_MAX] = "", named[SQL_SHAPE_BYTES_MAX + 16], index[48];
-        if (rec->header.kind == RECORD_SQL)
-                entry_shape(&a->entry, rec->body, shape);
-        const char *fields[] = {
-                RQ_MSG_ENTRY_OBSTACLE, rq_log_field_u64(index, sizeof index, RQ_FIELD_INDEX, rec->header.index),
-                rq_log_field_text(named, sizeof named, RQ_FIELD_STATEMENT, shape), NULL,
-        };
-        rq_log_write(LOG_ERR, fields, "The write at index %" PRIu64 " %s: %s", rec->header.index, what,
-                     shape[0] != '\0' ? shape : "a load");
-}
-
 static bool is_stuck_at(applier *a, const record *rec) {
         if (!obstacle_is_at(&a->obstacle, rec->header.index))
                 return false;
         if (a->told_index != rec->header.index)
-                say(a, rec,
-                    a->obstacle.held
-                            ? "finds no room on the disk of any node, and isn't tried again: all leave it out"
-                            : "has ended this service twice, or failed as if the machine was broken. It isn't tried "
-                              "again: if no node can apply it, all leave it out, else this one gets the database of a "
-                              "node that has");
+                applier_log_write(a, rec, LOG_ERR,
+                            a->obstacle.held
+                                    ? "finds no room on the disk of any node, and isn't tried again: all leave it out"
+                                    : "has ended this service twice, or failed as if the machine was broken. It "
+                                      "isn't tried again: if no node can apply it, all leave it out, else this one "
+                                      "gets the database of a node that has");
         a->told_index = rec->header.index;
         return true;
 }
@@ -513,7 +501,7 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                 outcome.hash = marker_outcome(&rec->header);
                 b->forks = marker_forks(&rec->header);
         } else if (obstacle_is_left_out(&a->obstacle, rec->header.index)) {
-                say(a, rec, "is left out, on all nodes, since none can apply it");
+                applier_log_write(a, rec, LOG_ERR, "is left out, on all nodes, since none can apply it");
         }
         obstacle_try(&a->obstacle, rec->header.index);
         if (a->changes.capture != NULL) {
@@ -526,6 +514,8 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
         bool rise_changed = false;
         if (r >= 0 && a->entry.level > b->next.feature_level)
                 r = rise(a, rec, b, &rise_changed);
+        if (r >= 0)
+                r = applier_set_budget(a, rec, b);
         if (r < 0)
                 return r;
         if (rec->header.kind == RECORD_LOAD_CHUNK || rec->header.kind == RECORD_ABORT_GROUP)
@@ -540,6 +530,8 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                               &outcome);
         if (r == RQ_ECORRUPT)
                 a->unexplained_index = rec->header.index;
+        if (r >= 0)
+                r = applier_check_budget(a, rec, b);
         if (r < 0)
                 return r;
         entry_ended(&a->entry);
@@ -852,7 +844,7 @@ static void look_at_room(applier *a, rq_bytes records, rq_err r, bool alone, boo
                                 "needs more disk than the %" PRIu64 " MiB that are free here. All writes of this node "
                                 "wait until there is more; if no node has it, all leave this one out",
                                 a->large.room >> 20);
-                say(a, &rec, text);
+                applier_log_write(a, &rec, LOG_ERR, text);
         }
         a->large.index = large ? next : 0;
         a->entry.disk_full = a->full_index == next;
@@ -900,7 +892,10 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
                 a->unexplained_index = 0;
                 b = (batch) { .records = records, .wanted = wanted, .wanted_arg = wanted_arg, .out = out };
                 (void) damage_was_met(true);
+                room_loan loan;
+                applier_borrow_room(a, records, &loan);
                 r = run_once(a, &b, alone ? 1 : BATCH_ENTRIES_MAX);
+                applier_return_room(a, &loan, r);
                 if (r < 0 && damage_was_met(true)) {
                         again = retries_after_damage(a, &b, alone);
                         r = RQ_ECORRUPT;

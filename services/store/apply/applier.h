@@ -41,6 +41,8 @@ typedef struct applier_options {
         struct temporaries *temporaries; /* of this node's sessions (execute/temporaries.h); NULL: there are none */
         struct cuts *cuts; /* of backups (transfer/cuts.h); NULL: there are none */
         uint64_t number;   /* of the database, for those */
+        const _Atomic uint64_t *size_limit; /* applier_size_limit(); may be NULL. Records bring their own */
+        const char *name;  /* of a named database, for the log; borrowed */
         bool named;       /* it isn't the default database: it gets only its own records, so their indexes have gaps */
         bool after_crash; /* another database's notes say that the last run crashed */
 } applier_options;
@@ -137,6 +139,9 @@ bool applier_after_crash(const applier *a);    /* the last run crashed. Any thre
 bool applier_is_loading(const applier *a);     /* a load is open. Any thread */
 const load_watch *applier_load_watch(const applier *a); /* any thread */
 uint64_t applier_used_bytes(const applier *a); /* of a named database, without free pages. Any thread */
+uint64_t applier_size_limit(const applier *a); /* the newest, for open transactions; 0: none. Any thread */
+/* After RQ_ENOSPC: the write has left the last free space to other databases, whose writes can continue. */
+bool applier_has_spared_disk(const applier *a);
 
 const store_state *applier_state(const applier *a);
 uint64_t applier_running_index(const applier *a); /* the write that runs now; 0: none. Any thread */

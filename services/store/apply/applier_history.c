@@ -175,13 +175,14 @@ uint32_t applier_tend_wait_ms(const applier *a) {
         return (uint32_t) ((a->tending.due_us > now_us ? a->tending.due_us - now_us : TEND_US_MIN) / 1000 + 1);
 }
 
-/* No write fails or waits for the sake of the past. */
+/* A database's writes have priority over its history, unless another database's write has taken the space. */
 rq_err applier_make_room(applier *a, bool *ret_made) {
         history *h = files_history(a->files);
         const uint64_t before = free_room(a->options.spill_dir_fd);
-        if (history_span_get(h).bytes > 0)
+        const bool gives_way = !free_room_is_lent(files_folder_fd(a->files));
+        if (gives_way && history_span_get(h).bytes > 0)
                 history_forget(h);
-        if (a->state.changes_from == 0 && a->changes.capture != NULL) {
+        if (gives_way && a->state.changes_from == 0 && a->changes.capture != NULL) {
                 const change_log_span kept = change_log_span_get(a->changes.log);
                 if (kept.bytes > TRIFLE_BYTES)
                         row_changes_drop(&a->changes, &a->state);

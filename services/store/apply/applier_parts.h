@@ -6,9 +6,11 @@
 
 #include "apply/applier.h"
 #include "apply/row_changes.h"
+#include "disk/room_loan.h"
 #include "execute/applier_entry.h"
 #include "execute/obstacle.h"
 #include "load/load_staging.h"
+#include "log/log.h"
 #include "record.h"
 
 struct applier {
@@ -53,6 +55,8 @@ struct applier {
         atomic_bool loading;
         load_watch load_watch;
         _Atomic uint64_t used_bytes;
+        bool has_spared_disk;
+        rq_log_limit too_large_log;
         _Atomic uint64_t forgotten_us;
         atomic_bool foreign_keys; /* for readers; set before lo reaches the entry that switches them */
         _Atomic uint64_t settings_index, changed_index, written_index;
@@ -91,6 +95,18 @@ typedef struct batch {
 } batch;
 
 db_verify_rules applier_rules_of_files(applier *a);
+
+/* Logs what has become of a write, with its database, its user and its statement. */
+void applier_log_write(applier *a, const record *rec, int priority, const char *what);
+
+/* Around each attempt at a batch, which the records begin. Other databases keep their history meanwhile
+ * (disk/room_loan.h), and a database with a size limit leaves them some free space. */
+void applier_borrow_room(applier *a, rq_bytes records, room_loan *loan);
+void applier_return_room(applier *a, room_loan *loan, rq_err result);
+
+/* Before and after each record: its budget of bytes (sqlite/write_budget.h). RQ_ECANCELED: it must run alone. */
+rq_err applier_set_budget(applier *a, const record *rec, const batch *b);
+rq_err applier_check_budget(applier *a, const record *rec, const batch *b);
 
 /* Nobody has made a table in the database yet, nor loaded anything: SQLite counts changes of the schema, also those
  * that were taken back. Errors: RQ_EIO, RQ_ENOMEM and the like. */

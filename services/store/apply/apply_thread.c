@@ -23,6 +23,7 @@ enum {
         DAMAGED_RETRY_MS  = 60 * 1000,        /* of a checkpoint that has failed, perhaps at a damaged page */
         LARGE_WAL_MS      = 1000,             /* so soon an idle writer looks whether it can cut a large WAL */
         YOUNG_US          = 10 * 1000 * 1000, /* for so long an entry's gateway may still connect */
+        SPARED_US         = 30 * 1000 * 1000, /* see fills_disk() */
         GATEWAYS_MAX      = 64,
         SPARE_OUTPUTS_MAX = 4,
         SPARE_JSON_BYTES_MAX = 1024 * 1024,
@@ -78,6 +79,7 @@ struct apply_thread {
         bool young;                /* the entries of the batch at hand are */
         rq_uuid disk_uuid;         /* as that batch says it */
         bool checkpoint_failed;    /* nothing is applied until it works again */
+        uint64_t spared_until_us;  /* fills_disk(); 0: the last attempt had space */
         uint64_t ease_us;          /* ease_disk() does nothing before */
 };
 
@@ -124,10 +126,21 @@ static uint64_t next_index(const apply_thread *t) {
         return t->next_index > applied ? t->next_index : applied + 1;
 }
 
+/* A write that has left free space to other databases doesn't make the node refuse their writes. If the cluster doesn't
+ * skip it soon, other nodes have more space, and one of them should lead. */
+static bool fills_disk(apply_thread *t, apply_condition condition, rq_err error) {
+        const bool lacks_space = condition == APPLY_RETRYING && error == RQ_ENOSPC;
+        if (!lacks_space || t->spared_until_us == 0)
+                t->spared_until_us = lacks_space ? rq_clock_mono_us() + SPARED_US : 0;
+        return lacks_space && (!applier_has_spared_disk(t->applier) || rq_clock_mono_us() >= t->spared_until_us);
+}
+
 static void set_condition(apply_thread *t, apply_condition condition, rq_err error) {
+        const bool is_disk_full = fills_disk(t, condition, error);
         (void) pthread_mutex_lock(&t->mutex);
         t->status.condition = condition;
         t->status.error = error;
+        t->status.is_disk_full = is_disk_full;
         t->status.failed_index = next_index(t);
         t->status.stuck_index = applier_stuck_index(t->applier);
         t->status.held = applier_is_held(t->applier);

@@ -44,6 +44,7 @@ typedef struct apply_status {
         uint64_t stuck_index;    /* applier_stuck_index(), which the thread may not have reached yet */
         bool held;               /* applier_is_held() */
         uint64_t large_index;    /* applier_large_index() */
+        bool is_disk_full;       /* it retries for lack of space, and so would other databases */
         size_t queued_bytes, queued_batches;
         uint64_t queued_records;
 } apply_status;

@@ -126,6 +126,7 @@ static rq_err end_load(load_record *l) {
         if (skipped != NULL) {
                 (void) snprintf(l->problem, sizeof l->problem, "%s", skipped);
                 l->answer = LOAD_REFUSED;
+                l->error = is_new ? ERROR_WRITE_SKIPPED : ERROR_NONE;
                 return RQ_OK;
         }
         load_watch_end(&l->a->load_watch);
@@ -221,8 +222,8 @@ static rq_err take(load_record *l, rq_bytes data) {
                 return RQ_OK;
         }
         if (left_out) /* nothing of it is tried, and the load can't be whole any more */
-                return abort_load(l, rq_uuid_is_zero(&chunk->incarnation) ? LOAD_BAD : LOAD_REFUSED, ERROR_NONE,
-                                  entry_skipped(&a->entry, header->index));
+                return abort_load(l, rq_uuid_is_zero(&chunk->incarnation) ? LOAD_BAD : LOAD_REFUSED,
+                                  ERROR_WRITE_SKIPPED, entry_skipped(&a->entry, header->index));
         if (meets_read_only(l))
                 return abort_load(l, LOAD_BAD, ERROR_READ_ONLY, READ_ONLY_TEXT);
         if (chunk->last && !l->b->alone)

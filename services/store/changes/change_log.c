@@ -440,7 +440,7 @@ static rq_err write_frame(change_log *log, rq_bytes piece, const change_span *sp
 
 static bool disk_has_room(const change_log *log, size_t more) {
         return log->options.unnamed ? free_room_lets_branch_grow(log->options.store_fd, log->tail, more)
-                                    : free_room_to_spare(log->options.store_fd) > 0;
+                                    : free_room_for_history(log->options.store_fd) > 0;
 }
 
 rq_err change_log_append(change_log *log, rq_bytes piece, const change_span *span) {
@@ -449,7 +449,8 @@ rq_err change_log_append(change_log *log, rq_bytes piece, const change_span *spa
         const bool has_room = log->frames.size == 0 || (!change_log_is_too_large(log) && log->tail <= log->bytes_max &&
                                                         (!may_lose || disk_has_room(log, piece.size)));
         const rq_err r = has_room ? write_frame(log, piece, span) : RQ_OK;
-        return !has_room || (r < 0 && may_lose) ? rq_buf_append(&log->frames, &none, sizeof none) : r;
+        const bool loses = r < 0 && may_lose && (r != RQ_ENOSPC || !free_room_is_lent(log->options.store_fd));
+        return !has_room || loses ? rq_buf_append(&log->frames, &none, sizeof none) : r;
 }
 
 rq_err change_log_settle(change_log *log) {
@@ -752,7 +753,7 @@ void change_log_trim(change_log *log, uint64_t before_us, uint64_t end_us) {
         if (first_us > 0 && (first_us < end_us || was_set_back) && change_log_settle(log) >= 0)
                 (void) new_segment(log, log->newest);
         while (log->count > 1 &&
-               (is_oldest_written_before(log, before_us) || free_room_to_spare(log->options.store_fd) == 0))
+               (is_oldest_written_before(log, before_us) || free_room_for_history(log->options.store_fd) == 0))
                 drop_first(log);
 }
 

@@ -24,9 +24,23 @@ static inline bool marker_rights_are_stale(const uint8_t *encoded, size_t size) 
         return size > 0 && encoded[0] == MARKER_STALE_RIGHTS;
 }
 
-/* The router marks each write of a read-only database, in the header's chunk hash. That of a load has only 32 bits. */
-#define MARKER_READ_ONLY UINT64_MAX
-static inline bool marker_is_read_only(const record_header *h) { return h->chunk_hash == MARKER_READ_ONLY; }
+/* The router gives each write the settings that its database has at that position of the log, in the header's chunk
+ * hash. That of a load has only 32 bits, and no database reads it. */
+#define MARKER_READ_ONLY (UINT64_C(1) << 63)
+#define MARKER_LIMITED   (UINT64_C(1) << 62) /* the lower bits are the size limit */
+
+static inline void marker_put_settings(record_header *h, bool is_read_only, uint64_t size_limit) {
+        const bool is_limited = size_limit != 0 && size_limit < MARKER_LIMITED;
+        if (is_read_only || is_limited)
+                h->chunk_hash = (is_read_only ? MARKER_READ_ONLY : 0) | (is_limited ? MARKER_LIMITED | size_limit : 0);
+}
+
+static inline bool marker_is_read_only(const record_header *h) { return (h->chunk_hash & MARKER_READ_ONLY) != 0; }
+
+/* 0: there is none. */
+static inline uint64_t marker_size_limit(const record_header *h) {
+        return !record_is_marker(h) && (h->chunk_hash & MARKER_LIMITED) != 0 ? h->chunk_hash & (MARKER_LIMITED - 1) : 0;
+}
 
 /* Only the router knows how the clock was set. Once it was, the router stamps each record and marker with that, in
  * the header's chunk group and number. No database reads those otherwise, and no load has so many chunks. */

@@ -176,6 +176,7 @@ static void mark_unenforced_keys(database *d) {
 
 rq_err database_start(database *d) {
         d->keyed_tables.count = -1;
+        d->options.applier.size_limit = &d->size_limit;
         rq_err r = files_open_reader(d->files, &d->status_db);
         if (r >= 0)
                 r = apply_thread_new(d->files, &d->state, &d->options.applier, d->options.writer_pool,

@@ -16,6 +16,12 @@ uint64_t free_room(int fd);
 /* What of that may be taken for the past. A tenth of the disk stays free, but at least 64 MiB, and at most 1 GiB. */
 uint64_t free_room_to_spare(int fd);
 
+/* The same for deciding whether history must be deleted. What writes of other databases have taken, and may give back,
+ * counts as free (room_loan.h). */
+uint64_t free_room_for_history(int folder_fd);
+/* Whether such a write may be why the disk is full. The database then waits instead of deleting its history. */
+bool free_room_is_lent(int folder_fd);
+
 /* Branches give way before the past does. A file of a branch grows only while twice as much stays free, which is looked
  * at once for each trifle. While less than one and a half times as much is free, a branch that has more than a trifle
  * ends. */

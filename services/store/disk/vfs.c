@@ -57,6 +57,7 @@ struct vfs {
         rq_log_limit failure_log; /* the writer's thread */
         wal_frame frame;          /* likewise */
         uint64_t wal_bytes;       /* likewise; UINT64_MAX: not known */
+        struct { uint64_t bytes, written; bool is_met; } leave; /* likewise; vfs_leave_free() */
         bool registered;
         uint64_t temporary_bytes, temporary_bytes_max; /* of a branch; 0: they aren't counted */
 
@@ -334,12 +335,28 @@ static int write_wal(vfs_file *file, const void *data, size_t size, uint64_t off
         return SQLITE_OK;
 }
 
+/* Looks at the disk once for each MiB that is written. */
+static bool must_leave_rest(const vfs_file *file, size_t size) {
+        vfs *v = file->vfs;
+        if (!file->writer || v->leave.bytes == 0 || (v->leave.written += size) < FREE_ROOM_TRIFLE_BYTES)
+                return false;
+        v->leave.written = 0;
+        const bool must = free_room(file->fd) < v->leave.bytes + size;
+        v->leave.is_met |= must;
+        return must;
+}
+
 static int file_write(sqlite3_file *base, const void *data, int size, sqlite3_int64 offset) {
         vfs_file *file = (vfs_file *) base;
         if (!may_write(file))
                 return record(file, EIO, SQLITE_IOERR_WRITE);
         if (would_wait())
                 return SQLITE_IOERR_WRITE;
+        if (must_leave_rest(file, (size_t) size)) {
+                if (file->role == ROLE_WAL)
+                        wal_frame_drop(&file->vfs->frame);
+                return record(file, ENOSPC, SQLITE_IOERR_WRITE);
+        }
         if (file->role == ROLE_WAL)
                 return write_wal(file, data, (size_t) size, (uint64_t) offset);
         if (!count_temporary(file, (uint64_t) offset + (uint64_t) size))
@@ -828,6 +845,13 @@ void vfs_wal_resized(vfs *v) { v->wal_bytes = UINT64_MAX; }
 void vfs_limit_temporary(vfs *v, uint64_t bytes_max) { v->temporary_bytes_max = bytes_max; }
 
 void vfs_limit_views(vfs *v, uint64_t bytes_max) { atomic_store(&v->view_bytes_max, bytes_max); }
+
+void vfs_leave_free(vfs *v, uint64_t bytes) {
+        v->leave.bytes = bytes;
+        v->leave.written = v->leave.is_met = 0;
+}
+
+bool vfs_has_left_free(const vfs *v) { return v->leave.is_met; }
 
 vfs_failure vfs_failed(vfs *v, bool clear) {
         return (vfs_failure) (clear ? atomic_exchange(&v->failure, VFS_OK) : atomic_load(&v->failure));

@@ -66,6 +66,11 @@ void vfs_limit_temporary(vfs *v, uint64_t bytes_max);
  * Any thread. */
 void vfs_limit_views(vfs *v, uint64_t bytes_max);
 
+/* The writer's files get a full disk once less than so many bytes are free; 0: no sooner than others. The second says
+ * whether that has happened since the first was called. The writer's thread. */
+void vfs_leave_free(vfs *v, uint64_t bytes);
+bool vfs_has_left_free(const vfs *v);
+
 /* The first failure of the writer's files since the last call with clear. */
 vfs_failure vfs_failed(vfs *v, bool clear);
 

@@ -323,6 +323,7 @@ int alter_column(entry_context *c, const sql_alter *alter, char problem[static A
         RQ_CLEANUP(rq_buf_done) rq_buf schema = {0};
         change a = { .c = c, .db = c->db, .problem = problem };
         problem[0] = '\0';
+        c->functions.bytes.is_exceeded = false;
         if (sql_alter_name(alter->table, &table) < 0 || sql_alter_name(alter->column, &column) < 0 ||
             sql_alter_name(alter->new_name, &new_name) < 0 || sql_alter_name(alter->schema, &schema) < 0)
                 return SQLITE_NOMEM;
@@ -340,7 +341,13 @@ int alter_column(entry_context *c, const sql_alter *alter, char problem[static A
         const int triggers = set(c->db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0);
         a.enforces_keys = set(c->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0) != 0;
         const int64_t changes = sqlite3_total_changes64(c->db);
-        const int code = change_table_with_vectors(&a, alter);
+        write_budget_begin_statement(&c->functions.bytes, c->db);
+        int code = change_table_with_vectors(&a, alter);
+        write_budget_end_statement(&c->functions.bytes, c->db);
+        if (code == SQLITE_TOOBIG && c->functions.bytes.is_exceeded) {
+                (void) snprintf(problem, ALTER_PROBLEM_BYTES, "%s", write_budget_text);
+                code = SQLITE_FULL;
+        }
         c->functions.total_changes_base += sqlite3_total_changes64(c->db) - changes; /* the client hasn't made them */
         (void) set(c->db, SQLITE_DBCONFIG_ENABLE_TRIGGER, triggers);
         (void) set(c->db, SQLITE_DBCONFIG_ENABLE_FKEY, a.enforces_keys);

@@ -19,6 +19,7 @@
 #include "execute/cascade_guard.h"
 #include "execute/kept_answers.h"
 #include "execute/request_run.h"
+#include "load_chunk.h"
 #include "log/log.h"
 #include "log_entry.pb-c.h"
 #include "sqlite/connection.h"
@@ -50,7 +51,7 @@ static const char *conflict_text(const request_run *r) {
  * come to the same answers, or nothing of the transaction is kept. Returns a problem, or NULL. */
 static const char *run_steps(request_run *r, const record_header *header) {
         const entry_home *home = &r->c->home;
-        bool same = has_same_foreign_keys(r), denied = false;
+        bool same = has_same_foreign_keys(r), denied = false, is_too_large = false;
         r->digests = true;
         if (!request_run_begin(r))
                 return NULL;
@@ -64,6 +65,7 @@ static const char *run_steps(request_run *r, const record_header *header) {
                 r->count = step->statements;
                 r->answers = 0;
                 r->inserted = false;
+                r->met_write_budget = false;
                 id_floors floors;
                 id_floors_begin(&floors, r->c->db, step->floors, r->c->level >= ID_FLOORS_LEVEL ? step->n_floors : 0);
                 request_run_step(r);
@@ -74,6 +76,7 @@ static const char *run_steps(request_run *r, const record_header *header) {
                 }
                 same = request_run_is_open(r) && r->answers == step->answers;
                 denied = !same && r->denials > step->denials; /* a privilege was revoked since the step */
+                is_too_large = !same && r->met_write_budget; /* the view's budget is only an estimate */
                 if (!same && r->inserted)
                         rowid_conflicts_note(&r->c->rowid_conflicts, r->entry->statements + r->first, r->count,
                                              step->clock_us);
@@ -92,6 +95,10 @@ static const char *run_steps(request_run *r, const record_header *header) {
         if (denied) {
                 request_run_count(r, SQLITE_AUTH, 0, 0);
                 return request_run_fail(r, ERROR_SQLITE_AUTH, r->denial);
+        }
+        if (is_too_large) {
+                request_run_count(r, SQLITE_FULL, 0, 0);
+                return request_run_fail(r, ERROR_WRITE_TOO_LARGE, write_budget_text);
         }
         request_run_count(r, SQLITE_BUSY, 0, 0);
         return request_run_fail(r, ERROR_TRANSACTION_CONFLICT, conflict_text(r));
@@ -160,17 +167,20 @@ static rq_err put_request_error(rq_buf *out, json_options form, error_code code,
 static const char *why_not_again(const Rq__SqlEntry *entry, rq_bytes kept, error_code *ret_code) {
         rq_bytes before, answer;
         kept_answer_split(kept, &before, &answer);
+        *ret_code = ERROR_RESULT_LOST;
         if (key_use_is_foreign(kept_answer_use(kept), use_of(entry))) {
                 *ret_code = ERROR_KEY_OF_OTHER_USER;
                 return KEPT_OF_OTHER_USER_TEXT;
         }
         if (entry->n_steps > 0 && !rq_bytes_equal(before, told_before(entry))) {
-                const bool was_done = result_status_of_document(answer).request_error != ERROR_NOT_COMMITTED;
+                const error_code first = result_status_of_document(answer).request_error;
+                if (first == ERROR_DISK_FULL || first == ERROR_WRITE_SKIPPED)
+                        return NULL;
+                const bool was_done = first != ERROR_NOT_COMMITTED;
                 *ret_code = was_done ? ERROR_ALREADY_APPLIED : ERROR_TRANSACTION_CONFLICT;
                 return was_done ? "done before under this key: send it again with the same key for its answers"
                                 : CLASH_TEXT;
         }
-        *ret_code = ERROR_RESULT_LOST;
         return answer.size == 0 ? KEPT_TOO_LARGE_TEXT : NULL;
 }
 
@@ -253,14 +263,22 @@ static rq_bytes answer_to_keep(const request_run *r) {
         return r->spill_fd < 0 && !r->lost ? json_bytes(r->c->json) : (rq_bytes) {0};
 }
 
+/* A write that was skipped for lack of space has filled every disk, and the proxy may have sent it again meanwhile. So
+ * its error is kept until its deadline, if that is near. After that the key runs again, since there may be space. */
+static bool keeps_skip(const entry_context *c, const Rq__IdempotencyKey *key, uint64_t clock_us) {
+        const uint64_t deadline_us = deadline_of(c, key), near_us = UINT64_C(3600) * 1000 * 1000;
+        return c->level >= WRITE_BUDGET_LEVEL && deadline_us != 0 && deadline_us <= clock_us + near_us;
+}
+
 /* Keeps the answer for the write's key, and for longer than the fence of its request. */
 static rq_err keep_for_key(entry_context *c, const request_run *r, rq_bytes key, uint64_t clock_us) {
         const Rq__IdempotencyKey *fields = r->entry->idempotency;
         const uint64_t deadline_us = deadline_of(c, fields);
+        const bool is_skip = obstacle_is_too_large(c->obstacle, r->index) && keeps_skip(c, fields, clock_us);
         const kept_record record = {
                 .key = key, .use = use_of(r->entry), .clock_us = clock_us, .keep_s = fields->keep_s, .index = r->index,
                 .until_us = deadline_us == 0 ? 0 : deadline_us + 1 + KEPT_ORDER_US,
-                .only_until = deadline_us != 0 && fields->ends_at_deadline,
+                .only_until = deadline_us != 0 && (fields->ends_at_deadline || (is_skip && key.data[0] != '\0')),
                 .before = told_before(r->entry), .answer = answer_to_keep(r),
         };
         return entry_keep(c, r->alone, &record);
@@ -449,16 +467,31 @@ const char *entry_skipped(const entry_context *c, uint64_t index) {
         return "not done: the operator has skipped this write (-skip-entry)";
 }
 
-void entry_shape(entry_context *c, rq_bytes body, char ret_shape[static SQL_SHAPE_BYTES_MAX]) {
-        char one[SQL_SHAPE_BYTES_MAX];
+static void summarize_user(rq_bytes principal, entry_summary *s) {
+        const rq_bytes name = principal.size > 0 ? access_subject_name(rights_decode(principal).user) : principal;
+        if (name.size > 0)
+                (void) snprintf(s->user, sizeof s->user, "%.*s", (int) name.size, (const char *) name.data);
+}
+
+void entry_summarize(entry_context *c, uint8_t kind, rq_bytes body, entry_summary *ret_summary) {
+        char one[SQL_SHAPE_BYTES_MAX], *shape = ret_summary->shape;
         size_t used = 0;
+        load_chunk chunk;
+        rq_bytes data;
+        *ret_summary = (entry_summary) {0};
+        if (kind == RECORD_LOAD_CHUNK && load_chunk_decode(body, &chunk, &data) >= 0)
+                summarize_user(chunk.principal, ret_summary);
         rq_arena_reset(c->arena);
-        const Rq__SqlEntry *entry = rq__sql_entry__unpack(rq_arena_allocator(c->arena), body.size, body.data);
-        ret_shape[0] = '\0';
-        for (size_t i = 0; entry != NULL && i < entry->n_statements && used + 1 < SQL_SHAPE_BYTES_MAX; i++) {
+        const Rq__SqlEntry *entry =
+                kind == RECORD_SQL ? rq__sql_entry__unpack(rq_arena_allocator(c->arena), body.size, body.data) : NULL;
+        if (entry == NULL)
+                return;
+        const bool has_own = entry->n_groups == 1 && entry->groups[0]->principal.len > 0;
+        const ProtobufCBinaryData principal = has_own ? entry->groups[0]->principal : entry->principal;
+        summarize_user(rq_bytes_of(principal.data, principal.len), ret_summary);
+        for (size_t i = 0; i < entry->n_statements && used + 1 < SQL_SHAPE_BYTES_MAX; i++) {
                 sql_shape(rq_bytes_of(entry->statements[i]->sql.data, entry->statements[i]->sql.len), one);
-                const int size = snprintf(ret_shape + used, SQL_SHAPE_BYTES_MAX - used, "%s%s", used > 0 ? "; " : "",
-                                          one);
+                const int size = snprintf(shape + used, SQL_SHAPE_BYTES_MAX - used, "%s%s", used > 0 ? "; " : "", one);
                 used += size > 0 ? (size_t) size : 0;
         }
 }
@@ -522,6 +555,9 @@ static void begin_answer(const request_run *r, json_writer *json) {
 static bool write_out(request_run *r, rq_bytes bytes) {
         const entry_context *c = r->c;
         if (c->disk_full || free_room(c->spill_dir_fd) < FREE_ROOM_LOG_BYTES + bytes.size)
+                return false;
+        const uint64_t budget = (uint64_t) c->functions.bytes.bytes_max;
+        if (budget != 0 && r->spilled > budget && !free_room_lets_branch_grow(c->spill_dir_fd, r->spilled, bytes.size))
                 return false;
         if (r->spill_fd < 0)
                 r->spill_fd = files_io_open_unnamed(c->io, c->spill_dir_fd);
@@ -754,10 +790,10 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                                               : request_run_fail(&r, ERROR_INVALID_REQUEST, SESSION_NOTES_UNREADABLE);
                 if (r.notes != NULL)
                         settle_guards(&r);
-                /* Nothing was done, and the client may try again under its own key. All nodes leave an entry out for
-                 * lack of disk, so none of them keeps that answer. */
+                /* Nothing was done, and the client may try again under its own key. */
                 const bool nothing_done = problem == clash || problem == settings_clash ||
-                                          obstacle_is_too_large(c->obstacle, header->index),
+                                          (obstacle_is_too_large(c->obstacle, header->index) && key.size > 0 &&
+                                           !keeps_skip(c, entry->idempotency, time_us)),
                            may_come_again = nothing_done && key.size > 0 && key.data[0] != '\0';
                 atomic_store_explicit(&c->running_index, 0, memory_order_relaxed);
                 statements_set_rights(c->statements, (rq_bytes) {0}); /* loads share the connection */

@@ -7,14 +7,20 @@
 #include "execute/entry_context.h"
 #include "key_use.h"
 #include "log_entry.pb-c.h"
+#include "rights.h"
 #include "base/sql_shape.h"
 
 /* Why nothing of the entry is done, as a text for the client; NULL: the entry is run. An entry is
  * skipped on every node, either by the operator's word or because no node can apply it (hazard 3). */
 const char *entry_skipped(const entry_context *c, uint64_t index);
 
-/* The entry's statements without their literals, as far as there is room, for the journal. */
-void entry_shape(entry_context *c, rq_bytes body, char ret_shape[static SQL_SHAPE_BYTES_MAX]);
+/* What the journal says of a write. */
+typedef struct entry_summary {
+        char shape[SQL_SHAPE_BYTES_MAX];      /* its statements without their literals, as far as they fit */
+        char user[RIGHTS_NAME_BYTES_MAX + 1]; /* "": anonymous, or a user of the -auth file, whom no entry names */
+} entry_summary;
+
+void entry_summarize(entry_context *c, uint8_t kind, rq_bytes body, entry_summary *ret_summary);
 
 typedef enum changes_switch {
         CHANGES_STAY,

@@ -90,6 +90,12 @@ static void count_run(const request_run *r, const statement *st, int rc, const s
 
 static const char budget_text[] = "statement exceeded the step budget of a write (-write-step-budget)";
 
+static error_code cause_of(const char *problem) {
+        return problem == budget_text         ? ERROR_STEP_BUDGET_EXCEEDED
+               : problem == write_budget_text ? ERROR_WRITE_TOO_LARGE
+                                              : ERROR_NONE;
+}
+
 static void step(request_run *r, statement *st, bool show_rows, step_result *ret) {
         entry_context *c = r->c;
         uint64_t started = rq_clock_mono_ns();
@@ -140,6 +146,10 @@ static void step(request_run *r, statement *st, bool show_rows, step_result *ret
                 (void) snprintf(r->kept_problem, sizeof r->kept_problem, "%s", ret->problem);
                 ret->problem = r->kept_problem;
                 unit_roll_back(r);
+        }
+        if (ret->code == SQLITE_TOOBIG && c->functions.bytes.is_exceeded) {
+                ret->code = ret->extended_code = SQLITE_FULL;
+                ret->problem = write_budget_text;
         }
         if (ret->code == SQLITE_INTERRUPT && c->functions.budget_exhausted) {
                 ret->problem = budget_text;
@@ -492,8 +502,7 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
         bool failed = result.problem != NULL;
         if (failed) /* before the release, since the text belongs to the statement */
                 request_run_answer_problem(r, sql_error_refine(result.code, result.extended_code),
-                                           result.problem == budget_text ? ERROR_STEP_BUDGET_EXCEEDED : ERROR_NONE,
-                                           result.rows_begun, result.problem, of_query);
+                                           cause_of(result.problem), result.rows_begun, result.problem, of_query);
         c->analyzed |= st->analyzes;
         statements_release(c->statements, st);
         if (in_open && runs)
@@ -594,7 +603,8 @@ run_next perform_alter(request_run *r, const sql_alter *alter, bool last) {
         statements_forget(c->statements);
         request_run_count(r, code == SQLITE_OK ? SQLITE_DONE : code & 0xff, 0, 0);
         if (code != SQLITE_OK)
-                request_run_answer_problem(r, code, ERROR_NONE, false, problem, false);
+                request_run_answer_problem(r, code, c->functions.bytes.is_exceeded ? ERROR_WRITE_TOO_LARGE : ERROR_NONE,
+                                           false, problem, false);
         else if (r->json != NULL && last)
                 json_empty_result(r->json, false);
         r->failed |= code != SQLITE_OK;

@@ -36,6 +36,7 @@ void request_run_answer_problem(request_run *r, int code, error_code cause, bool
                                 bool of_query) {
         request_run_problem(r, cause != ERROR_NONE ? cause : sql_error_code(code), problem);
         r->met_full |= code == SQLITE_FULL;
+        r->met_write_budget |= cause == ERROR_WRITE_TOO_LARGE;
         if (r->counting == COUNT_ALL)
                 statement_figures_note_error(r->c->figures, true, code);
         if (r->json == NULL)

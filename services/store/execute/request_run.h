@@ -45,6 +45,7 @@ typedef struct request_run {
         bool writes;         /* a statement that isn't a read was prepared */
         bool changes_rows;   /* an INSERT, UPDATE or DELETE was */
         bool met_full;       /* a statement has failed with SQLITE_FULL */
+        bool met_write_budget; /* one of them, because of sqlite/write_budget.h */
         const write_refusal *no_writes; /* what a statement that writes is told; NULL: it may write */
         bool is_read_only;   /* its database is */
         bool has_unused_keys_off; /* these three belong to cascade_guard.h: no statement has used the pragma yet; */

@@ -137,7 +137,7 @@ static void begin_anew(history *h, uint32_t frames) {
 /* Deletes the oldest segments until so many more bytes fit. Returns how many do. */
 static uint64_t make_room(history *h, uint64_t bytes) {
         for (;;) {
-                const uint64_t all = bytes_of_all(h), spare = free_room_to_spare(h->store_fd);
+                const uint64_t all = bytes_of_all(h), spare = free_room_for_history(h->store_fd);
                 if (segment_count(h) == 0 || (all + bytes <= h->limits.bytes_max && spare > bytes))
                         return spare < h->limits.bytes_max ? spare : h->limits.bytes_max;
                 drop_oldest(h);
@@ -342,6 +342,8 @@ static rq_err write_piece(history *h, piece_source *from, piece_head *head) {
                 publish(h, head, last == NULL);
         if (r < 0 && last == NULL)
                 delete_segment(h, h->number + 1);
+        else if (r == RQ_ENOSPC && io->truncate(io->context, fd, (off_t) last->bytes) < 0)
+                r = RQ_EIO;
         return r;
 }
 
@@ -386,10 +388,11 @@ static rq_err save(history *h, const intent *in, const write_pace *pace) {
         return count == 1 && segment_count(h) == 0 ? RQ_ENOENT : write_piece(h, &from, &head);
 }
 
-void history_save(history *h, const intent *in, const write_pace *pace) {
+rq_err history_save(history *h, const intent *in, const write_pace *pace) {
         (void) pthread_mutex_lock(&h->work);
         const rq_err r = h->generation != in->generation ? save(h, in, pace) : RQ_ENOENT;
-        if (r < 0 && r != RQ_ENOENT) {
+        const bool waits = r == RQ_ENOSPC && free_room_is_lent(h->store_fd);
+        if (r < 0 && r != RQ_ENOENT && !waits) {
                 begin_anew(h, in->kind == INTENT_SWAP ? UINT32_MAX : in->extent.frames);
                 if (r != h->told)
                         rq_log_warning("The history of this node restarts at index %" PRIu64 ": %s",
@@ -398,9 +401,10 @@ void history_save(history *h, const intent *in, const write_pace *pace) {
                                        : r == RQ_ENOSPC ? "the disk is low on free space"
                                                         : rq_err_text(r));
         }
-        if (r != RQ_ENOENT)
+        if (r != RQ_ENOENT && !waits)
                 h->told = r;
         (void) pthread_mutex_unlock(&h->work);
+        return waits ? RQ_ENOSPC : RQ_OK;
 }
 
 void history_not_replaced(history *h) {

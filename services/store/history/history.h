@@ -50,8 +50,9 @@ void history_shrink(history *h, uint64_t disk_bytes);
 
 /* To be called before the intent is written. The commit that it names must have been noted. May be repeated.
  * For a replacement of the file it saves all pages, which only the next start finds. If that intent isn't written,
- * history_not_replaced() deletes them. */
-void history_save(history *h, const intent *in, const write_pace *pace);
+ * history_not_replaced() deletes them. If saving fails, the history restarts, except for RQ_ENOSPC: a write of another
+ * database has filled the disk, and the checkpoint must wait. */
+rq_err history_save(history *h, const intent *in, const write_pace *pace);
 void history_not_replaced(history *h);
 
 /* --- the compressor's thread --------------------------------------------------------------- */

@@ -49,6 +49,8 @@ static void run_prepared(load_run *run, statement *st) {
         if (code != SQLITE_DONE && c->functions.budget_exhausted)
                 load_judge(run->problem, SQLITE_INTERRUPT,
                            "statement exceeded the step budget of a write (-write-step-budget)");
+        else if (code != SQLITE_DONE && c->functions.bytes.is_exceeded)
+                load_judge(run->problem, SQLITE_FULL, write_budget_text);
         else if (code != SQLITE_DONE)
                 load_judge_last(run->problem, st->changes_schema);
         else if (c->functions.rowid_max_used)

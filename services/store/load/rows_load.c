@@ -197,7 +197,10 @@ static bool insert(rows_load *l, rows_cursor *r) {
                 const bool exhausted = c->functions.budget_exhausted,
                            all_gone = sqlite3_get_autocommit(c->db) != 0; /* the rows before, too */
                 if (!load_is_trouble(l->problem, exhausted ? SQLITE_INTERRUPT : code)) {
-                        if (all_gone || exhausted)
+                        if (code == SQLITE_TOOBIG && c->functions.bytes.is_exceeded)
+                                load_refuse(l->problem, "line %llu: %s", (unsigned long long) l->line,
+                                            write_budget_text);
+                        else if (all_gone || exhausted)
                                 load_refuse(l->problem, "line %llu: %s", (unsigned long long) l->line,
                                             sqlite3_errmsg(c->db));
                         else

@@ -260,6 +260,8 @@ rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint6
         int in_others = has_old_rules(c) ? 0 : take_double_quotes(c->db, SQLITE_DBCONFIG_DQS_DML, 1);
         l.has_rows = !has_old_rules(c) && rows_load_is_for(c->io, fd);
         l.is_undo = (c->level >= SQL_RULES_0_6 && plan_is_in(c->io, fd)) || undo_released_is_for(c->io, fd, c->level);
+        if (l.is_undo) /* it writes only what was recorded, and must be able to revert any deletion */
+                write_budget_set(&c->functions.bytes, 0, 0);
         run(&l, fd, header->index);
         if (!has_old_rules(c)) {
                 (void) take_double_quotes(c->db, SQLITE_DBCONFIG_DQS_DDL, in_schema);

@@ -78,7 +78,7 @@ static bool add_writer(const slot *s, registry_summary *sum) {
         apply_status status;
         apply_thread_status(s->db.writer, &status);
         sum->queued_bytes += status.queued_bytes;
-        sum->disk_full |= status.condition == APPLY_RETRYING && status.error == RQ_ENOSPC;
+        sum->disk_full |= status.is_disk_full;
         sum->stopped |= status.condition == APPLY_STOPPED || status.condition == APPLY_STUCK;
         if (status.large_index != 0 && (sum->large_index == 0 || status.large_index < sum->large_index))
                 sum->large_index = status.large_index;

@@ -303,10 +303,9 @@ static rq_err mark_stale_rights(router *r, uint8_t kind, rq_bytes *body) {
         return access != NULL ? stale_rights_mark(access_catalog_content(access), kind, body, &r->marked) : RQ_OK;
 }
 
-static void mark_read_only(const router *r, uint64_t number, record_header *header) {
-        if ((header->kind == RECORD_SQL || header->kind == RECORD_LOAD_CHUNK) &&
-            catalog_has_switch(&r->catalog, number, DB_SETTING_READ_ONLY))
-                header->chunk_hash = MARKER_READ_ONLY;
+static void mark_settings(const router *r, uint64_t number, uint64_t size_limit, record_header *header) {
+        if (header->kind == RECORD_SQL || header->kind == RECORD_LOAD_CHUNK)
+                marker_put_settings(header, catalog_has_switch(&r->catalog, number, DB_SETTING_READ_ONLY), size_limit);
 }
 
 static rq_err route_inner(router *r, const record_header *header, const database_record *inner) {
@@ -317,7 +316,7 @@ static rq_err route_inner(router *r, const record_header *header, const database
                 unwrapped.flags &= (uint8_t) ~RECORD_CRITICAL;
         if (inner->kind == RECORD_DIGEST)
                 digest_if_absent(r, header->index, inner->database, inner->body);
-        mark_read_only(r, inner->database, &unwrapped);
+        mark_settings(r, inner->database, entry != NULL ? entry->size_limit : 0, &unwrapped);
         rq_bytes body = inner->body;
         rq_err e = mark_stale_rights(r, inner->kind, &body);
         if (e >= 0)
@@ -355,7 +354,7 @@ static rq_err route_main(router *r, rq_bytes record, record_header *header) {
         rq_bytes body = rq_bytes_of(record.data + RECORD_HEADER_BYTES, header->body_bytes);
         if (header->kind == RECORD_DIGEST)
                 digest_if_absent(r, header->index, DEFAULT_DATABASE, body);
-        mark_read_only(r, DEFAULT_DATABASE, header);
+        mark_settings(r, DEFAULT_DATABASE, 0, header);
         rq_err e = mark_stale_rights(r, header->kind, &body);
         if (e < 0 || (body.data != r->marked.data && !needs_stamp(r, header) && !marker_is_read_only(header)) ||
             rq_crc32c(0, record.data + RECORD_HEADER_BYTES, body.size) != header->body_crc)

@@ -71,7 +71,7 @@ static database_options options_of(slot *s) {
         if (slot_is_default(s)) /* it has the store's own directory, and threads of its own */
                 return o;
         o.number = o.applier.number = s->entry.number;
-        o.name = s->entry.name;
+        o.name = o.applier.name = s->entry.name;
         o.folder_fd = -1;
         o.folder_path = s->path;
         o.writer_pool = r->writers;

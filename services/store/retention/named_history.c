@@ -79,7 +79,7 @@ static void sweep(named_history *h, router *r, uint64_t history_us) {
         registry *databases = router_registry(r);
         if (h->use.slot != NULL || history_us == 0 || catalog->count == 0)
                 return;
-        const bool is_tight = free_room_to_spare(registry_directory_fd(databases)) == 0;
+        const bool is_tight = free_room_for_history(registry_directory_fd(databases)) == 0;
         const uint64_t now_us = rq_clock_mono_us(), cutoff_us = is_tight ? rq_clock_wall_us() : h->cutoff_us,
                        pause_us = is_tight ? TIGHT_ROUND_US : history_us / ROUNDS_PER_TIME;
         if (h->position == 0 && h->round_us != 0 && now_us < h->round_us + pause_us)

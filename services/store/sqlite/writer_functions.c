@@ -301,6 +301,7 @@ void writer_functions_go_on(writer_functions *w, uint64_t seed, uint64_t step_bu
 void writer_functions_begin_entry(writer_functions *w, uint64_t seed, uint64_t step_budget) {
         writer_functions_go_on(w, seed, step_budget);
         w->statement_number = 0;
+        w->bytes.stored_bytes = w->bytes.is_exceeded = 0;
         writer_functions_go_on_from(w, &(session_notes) {0});
 }
 
@@ -377,6 +378,7 @@ void writer_functions_begin_statement(writer_functions *w, sqlite3_stmt *stmt, b
         value_steps_count_patterns(w->counts_patterns);
         w->counting = true;
         w->step_surcharge = 0;
+        write_budget_begin_statement(&w->bytes, w->db);
         pulse_begin(w->pulse);
         writer_functions_watch(w, true);
 }
@@ -384,6 +386,7 @@ void writer_functions_begin_statement(writer_functions *w, sqlite3_stmt *stmt, b
 void writer_functions_end_statement(writer_functions *w) {
         writer_functions_watch(w, false);
         pulse_end(w->pulse);
+        write_budget_end_statement(&w->bytes, w->db);
         if (w->steps > w->peak_steps)
                 w->peak_steps = w->steps;
         w->counting = false;
@@ -394,6 +397,8 @@ void writer_functions_exhaust(writer_functions *w) {
         w->counting = false;
         w->budget_exhausted = true;
         w->steps = w->step_budget + 1;
+        write_budget_end_statement(&w->bytes, w->db);
+        w->bytes.stored_bytes = w->bytes.stored_before;
         if (w->text.old_rules)
                 return;
         /* From now on each statement ends at its next full thousand of steps. Full-text tables have statements of

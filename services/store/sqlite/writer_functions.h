@@ -14,6 +14,7 @@
 #include "session_notes.h"
 #include "sqlite/pulse.h"
 #include "sqlite/text_functions.h"
+#include "sqlite/write_budget.h"
 
 typedef struct writer_functions {
         sqlite3_int64 (*draw_rowid)(void *w); /* must be the first member: packaging/sqlite/02-rowids.patch */
@@ -49,6 +50,7 @@ typedef struct writer_functions {
         bool counts_patterns;          /* SQL_RULES_0_3: what LIKE and GLOB compare counts as steps */
         bool has_lowest_id;            /* it is the last one that was inserted */
         text_functions text;
+        write_budget bytes;            /* of the request, or of all steps of a transaction */
 } writer_functions;
 
 /* Registers everything on db; w must stay where it is. with_table: for entries below SQL_RULES_0_3, which find an empty
@@ -75,8 +77,8 @@ void writer_functions_begin_entry(writer_functions *w, uint64_t seed, uint64_t s
 void writer_functions_go_on_from(writer_functions *w, const session_notes *notes);
 /* Notes the numbers as they are now. */
 void writer_functions_note(const writer_functions *w, session_notes *notes);
-/* Begins another request of the same entry. This one has its own seed and budget, and sees what the requests before
- * it changed and inserted last. */
+/* Begins another request of the same entry. This one has its own seed and step budget, and sees what the requests
+ * before it changed and inserted last. */
 void writer_functions_go_on(writer_functions *w, uint64_t seed, uint64_t step_budget);
 /* While this is on, w->stops also interrupts functions and the parser (database/sql_watch.h). It is on while a
  * statement runs. Our own savepoints must not be watched. */

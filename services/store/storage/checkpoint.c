@@ -157,8 +157,9 @@ static rq_err move_frames(checkpoint *c) {
         if (r < 0)
                 return r == RQ_ENOMEM ? r : lost(c, r);
         if (!c->task.promised) {
-                history_save(s->history, &c->task.intent, &pace);
-                r = promise(c, &newest, &pace);
+                r = history_save(s->history, &c->task.intent, &pace);
+                if (r >= 0)
+                        r = promise(c, &newest, &pace);
         }
         if (r >= 0)
                 r = protect_readers(c, &newest);
@@ -456,8 +457,9 @@ rq_err checkpoint_swap(checkpoint *c, const store_state *position, const databas
         };
         atomic_store(&c->hurry, true);
         if (keeps_past)
-                history_save(c->setup.history, &in, &(write_pace) { .hurry = &c->hurry });
-        r = intent_write(c->setup.files.io, c->setup.intent_fd, &in);
+                r = history_save(c->setup.history, &in, &(write_pace) { .hurry = &c->hurry });
+        if (!keeps_past || r >= 0)
+                r = intent_write(c->setup.files.io, c->setup.intent_fd, &in);
         if (r == RQ_ENOSPC)
                 history_not_replaced(c->setup.history);
         if (r < 0)

@@ -9,6 +9,7 @@
 #include "base/list.h"
 #include "base/rng.h"
 #include "disk/damage.h"
+#include "disk/room_loan.h"
 #include "execute/crash.h"
 #include "execute/temporaries.h"
 #include "record.h"
@@ -43,6 +44,7 @@ rq_err open_transaction_new(files *f, const applier *a, atomic_uint *held_count,
         if (t == NULL)
                 return RQ_ENOMEM;
         t->applier = a;
+        t->folder_fd = files_folder_fd(f);
         t->tables = (session_tables) { .context = &t->context, .all = applier_temporaries(a),
                                        .held_count = held_count };
         t->schema_index = applier_lo(a); /* the connection reads a schema that is at least as new */
@@ -348,6 +350,9 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         t->context.exhausted_index = UINT64_MAX; /* this was about the step before */
         entry_follow_level(&t->context, feature_level_of(t, query));
         writer_functions_go_on(&t->context.functions, seed, query->interactive->step_budget);
+        write_budget_set(&t->context.functions.bytes,
+                         feature_level_of(t, query) >= WRITE_BUDGET_LEVEL ? applier_size_limit(t->applier) : 0,
+                         applier_used_bytes(t->applier));
         view_set_clock(t->view, t->clock_us);
         json_begin(r->json, &options);
         crash_reading(query->n_statements > 0 ? query : NULL);
@@ -445,7 +450,10 @@ void open_transaction_execute(open_transaction *t, const Rq__Request *query, con
         t->run.counting = io->counting;
         t->run.user = request_user(query);
         view_forgive(t->view);
+        room_loan loan;
+        room_loan_begin(&loan, t->folder_fd);
         run_step(t, query, t->seed);
+        room_loan_end(&loan, view_failure(t->view) == RQ_ENOSPC);
         t->suspect |= view_failure(t->view) < 0;
         t->spent_us += rq_clock_mono_us() - start_us;
 }
@@ -547,6 +555,7 @@ size_verdict open_transaction_trial(open_transaction *t, const Rq__Request *quer
         const record_header header = { .index = t->index + 1, .clock_us = t->clock_us, .seed = t->seed,
                                        .step_budget = query->interactive->step_budget };
         entry_follow_level(c, feature_level_of(t, query));
+        write_budget_set(&c->functions.bytes, applier_size_limit(t->applier), pages * page_bytes);
         t->stop = stop;
         t->deadline_us = UINT64_MAX;
         if (pages > 0 && page_bytes > 0 && entry_forbid_growth(c, true))

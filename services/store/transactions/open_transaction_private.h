@@ -13,6 +13,7 @@
 struct open_transaction {
         view *view;
         const applier *applier;
+        int folder_fd;           /* of its database */
         obstacle nothing;        /* no entry is left out here */
         entry_context context;
         bool prepared, begun;

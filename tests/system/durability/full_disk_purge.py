@@ -166,8 +166,9 @@ def a_join_while_a_silent_load_keeps_the_tombstone(c):
 
 
 def a_transaction_above_its_size_limit_leaves_space(c):
+    """The limit is so high that the write budget allows the transaction."""
     node, = c.on_small_disks(1)
-    b = made(node, "shop", size_limit=MIB)
+    b = made(node, "shop", size_limit=25 * MIB)
     small, large = (b.ask("POST", "/db/tx", [BLOBS % rows]) for rows in (1000, 10000))
     c.check(small.status == 200 and b"error" not in small.body, "10 MB have space: %s" % small.body)
     c.check(large.status == 404 and b"size limit" in large.body, "100 MB don't: %d %s" % (large.status, large.body))

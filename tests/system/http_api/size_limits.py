@@ -330,7 +330,14 @@ def branches_are_bounded(c: cases.Case) -> None:
     c.check(b.ask("POST", tx + "/commit").status == 200 and count(b) == 1000, "a transaction may exceed the limit, as a write may")
 
 
-TESTS = [an_unfinished_trial_can_be_retried, writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, queued_writes_and_loads_cannot_grow_a_database,
+def one_write_is_bounded(c: cases.Case) -> None:
+    """tests/system/tenants/large_writes.py has the other kinds of write."""
+    b = made(started(c), "shop", size_limit=LIMIT)
+    response = b.ask("POST", "/db/execute", [WRITE, "INSERT INTO t(v) VALUES(zeroblob(20000000))", WRITE])
+    c.check(b"WRITE_TOO_LARGE" in response.body and count(b) == 2, "only the large statement fails: %s" % response.body)
+
+
+TESTS = [one_write_is_bounded, an_unfinished_trial_can_be_retried, writes_that_fit_are_accepted, writes_that_fit_cannot_grow_a_database, queued_writes_and_loads_cannot_grow_a_database,
          a_retried_load_gets_its_result, trials_and_retries_after_a_failover, idempotency_records_stop_no_update,
          trials_respect_the_write_lock, trials_leave_room_for_neighbors,
          branches_are_bounded, the_next_write_sees_the_size, an_alarm_precedes_the_limit, loads_count_the_bytes_in_use, a_full_database_admits_only_deletion]
