@@ -187,6 +187,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/db_timeout'}
         - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/complete'}
         - {$ref: '#/components/parameters/branch'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/retries'}
@@ -238,6 +239,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/db_timeout'}
         - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/complete'}
         - {$ref: '#/components/parameters/branch'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/retries'}
@@ -1949,24 +1951,37 @@ paths:
       operationId: lookAtChanges
       summary: 'Preview an undo, and list the requests that changed the most rows'
       tags: [History and undo]
-      description: 'If the `from` time precedes the oldest retained change, the `GET` response has `"incomplete":true`. The `oldest_timestamp` field gives the oldest change''s time, in milliseconds.'
+      description: |
+        Without `plan`, the response sums up the recorded changes. If the `from` time precedes the oldest retained change, it has `"incomplete":true`, and `oldest_timestamp` gives the oldest change's time, in milliseconds.
+
+        With `plan`, the node runs the undo on a private copy, and changes nothing. The response has the `results` and `omitted` of the `POST`. If the undo would fail, `results` has an `error`, or the status is that of the `POST`. Two fields are added:
+
+        - `plan` lists each table that the undo writes, with the number of rows that it `restores`, `reverts` and `deletes`, or with `"virtual":true`.
+        - `loses` is present if the undo is refused because it may remove [the last copy of values](undo.md#migrations). It is `dropped_tables` if restoring the tables that these requests dropped would resolve that, and otherwise `values`.
+
+        A node before version 0.7 ignores `plan`, so check that the response has that field.
       security: [{basic: [query, past]}, {token: [query, past]}]
       parameters:
         - {$ref: '#/components/parameters/undo_from'}
         - {$ref: '#/components/parameters/undo_to'}
         - {$ref: '#/components/parameters/strict'}
         - {$ref: '#/components/parameters/tables'}
+        - {name: plan, in: query, description: 'Previews the undo. `from` and `to` must be log indexes', schema: {type: boolean, const: true}}
+        - {$ref: '#/components/parameters/undo_force'}
+        - {$ref: '#/components/parameters/complete'}
       responses:
         '200':
-          description: 'The row changes by table, and the largest requests'
+          description: 'The row changes by table, and the largest requests; or the preview'
           content:
             application/json: {schema: {$ref: '#/components/schemas/Document'}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Denied'}
         '404': {description: History is off}
+        '409': {description: 'With `plan`: as for the `POST`, or the database is read-only'}
         '410': {description: This node no longer has the row changes of these requests}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
+        '507': {description: 'With `plan`: the size limit would refuse the undo'}
     post:
       operationId: takeBackChanges
       summary: Revert the row changes of a range of requests
@@ -1975,6 +1990,7 @@ paths:
         ```sh
         curl 'localhost:4001/db/undo?from=-10m'                         # the largest requests, and all changes by table
         curl 'localhost:4001/db/undo?from=4711'                         # one request
+        curl 'localhost:4001/db/undo?from=4711&plan'                    # what its undo would do
         curl -XPOST 'localhost:4001/db/undo?from=4711&to=4715&tables=orders'
         # {"results":[{"rows_affected":999997},{"columns":["table","row","why"],"types":["text","text","text"],"values":[["orders","17","another row has its key now"]]}]}
         ```
@@ -1983,20 +1999,21 @@ paths:
 
         The second element of `results` lists the skipped rows. The `row` column identifies each row with SQL literals, such as the key `17` above. Long values are shortened. If a whole table was skipped, `row` is `null`. `rows_affected` doesn't count rows of virtual tables; if only those were reverted, the response has `"virtual_only":true`.
 
-        If the undo [leaves out anything else](undo.md#what-an-undo-leaves-out), the response has an `omitted` array. Each entry has `kind`, `name`, `why` and, if known, the `index` of the first request that made the change. After 100 entries of one kind, an entry whose `name` is `null` stands for the rest. The `GET` response has `omitted` too, but without columns, virtual tables and `autoincrement`; it lists schema changes in `schema`.
+        If the undo [leaves out anything else](undo.md#what-an-undo-leaves-out), the response has an `omitted` array. Each entry has `kind`, `name`, `why` and, if known, the `index` of the first request that made the change. After 100 entries of one kind, an entry whose `name` is `null` stands for the rest. Without `plan`, the `GET` response has `omitted` too, but without columns, virtual tables and `autoincrement`; it lists schema changes in `schema`.
 
         `POST /db/undo` reverts only rows. To restore a table that request 4711 dropped:
 
         1. Dump the table with `GET /db/backup?fmt=sql&only&tables=orders&as_of=4710`.
         2. Check that the response header `X-Rq-Index` is 4710. With a lower index, the dump may lack changes.
         3. Send the dump to `POST /db/load`.
-        4. Send `POST /db/undo?from=4711`, which removes and lists the rows that have [lost their parent](undo.md#migrations). `GET /db/undo` doesn't show them.
+        4. Send `POST /db/undo?from=4711`, which removes and lists the rows that have [lost their parent](undo.md#migrations). After step 3, `GET /db/undo?from=4711&plan` shows them.
       security: [{basic: [load, past]}, {token: [load, past]}]
       parameters:
         - {$ref: '#/components/parameters/undo_from'}
         - {$ref: '#/components/parameters/undo_to'}
         - {$ref: '#/components/parameters/strict'}
         - {$ref: '#/components/parameters/tables'}
+        - {$ref: '#/components/parameters/undo_force'}
         - {$ref: '#/components/parameters/Idempotency-Key'}
       responses:
         '200':
@@ -2208,6 +2225,7 @@ paths:
         - {$ref: '#/components/parameters/tables'}
         - {$ref: '#/components/parameters/noleader'}
         - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/complete'}
         - {$ref: '#/components/parameters/branch'}
         - {$ref: '#/components/parameters/redirect'}
         - {$ref: '#/components/parameters/timeout'}
@@ -3728,6 +3746,8 @@ components:
       in: query
       description: 'Makes all changes or none. A refusal has an `error` with the code `CONFLICT`, followed by the usual lists'
       schema: {type: boolean, const: true}
+    undo_force: {name: force, in: query, description: 'Allows the undo to remove [the last copy of values](undo.md#migrations). Without it, such an undo has an `error` with the code `CONFLICT`', schema: {type: boolean, const: true}}
+    complete: {name: complete, in: query, x-rq-extension: true, description: 'Responds with 410 instead of an earlier state than `as_of`, or a part of the period. `rq-proxy` then asks the other nodes', schema: {type: boolean, const: true}}
     undo_to:
       name: to
       in: query

@@ -36,6 +36,7 @@ enum {
         IPC_MINOR_NEW_DATABASES  = 19, /* an older gateway would take AccessState.only_new for all databases */
         IPC_MINOR_SINGLE_ARCHIVE = 20, /* an older store would export all databases */
         IPC_MINOR_HANDOVER       = 20,
+        IPC_MINOR_UNDO_PREVIEW   = 20,
         IPC_MINOR_REPAIR         = 20,
 };
 

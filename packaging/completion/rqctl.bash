@@ -9,7 +9,7 @@ _rqctl() {
     mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;;
   -s | --scheme) mapfile -t COMPREPLY < <(compgen -W 'http https' -- "$cur") ;;
   -H | --host) mapfile -t COMPREPLY < <(compgen -A hostname -- "$cur") ;;
-  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --databases | --jobs | --baseline | --placeholder | --skip | --allow | --size-limit | --id | --role | --claims | --expires | --comment | --owner | --ssh | --wait | --interval | --heartbeat | --name | --as-of | --to-time | --cluster | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
+  -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --databases | --jobs | --baseline | --before-migration | --placeholder | --skip | --allow | --size-limit | --id | --role | --claims | --expires | --comment | --owner | --ssh | --wait | --interval | --heartbeat | --name | --as-of | --to-time | --cluster | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
   bench) mapfile -t COMPREPLY < <(compgen -W 'insert queue read mixed' -- "$cur") ;;
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
   --access) mapfile -t COMPREPLY < <(compgen -W 'replace skip' -- "$cur") ;;
@@ -31,7 +31,7 @@ _rqctl() {
     if [[ $cur == -* ]]; then
       mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --concurrent --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --profile --rate --reads --replace --replica --role --scheme --seconds --secure --size-limit --skewed --socket
-        --allow --convention --heartbeat --interval --name --out-of-order --placeholder --skip --with-access
+        --allow --before-migration --convention --heartbeat --interval --name --out-of-order --placeholder --skip --with-access
         --baseline --databases --dry-run --force --jobs --sort --status --with-owner
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else

@@ -14,7 +14,7 @@ enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS
        FIRST_CHECKED, STRICT = FIRST_CHECKED, ALL, LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT,
        FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
        OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW, REPLICA,
-       INTERVAL, HEARTBEAT, NAME, WITH_ACCESS, SETTING /* plus a setting_id */ };
+       INTERVAL, HEARTBEAT, NAME, WITH_ACCESS, BEFORE_MIGRATION, SETTING /* plus a setting_id */ };
 
 #define SECOND_US UINT64_C(1000000)
 
@@ -40,21 +40,22 @@ const task_option option_table[] = {
         { { "user create", "user password" }, "--no-password", "the user logs in only with tokens" },
         { { "jwt-key add" }, "--claims NAME,...", "other claims that its JWTs may have" },
         { { "database undrop", "database purge" }, "--id ID", "only the dropped database with this id" },
-        { { "migrate", "database urls", "database usage" }, "--databases PATTERN",
+        { { "migrate", "database urls", "database usage", "database restore", "history" }, "--databases PATTERN",
           "all databases that match, such as 'shop-*'" },
         { { "migrate" }, "--status", "only show each database's version" },
-        { { "migrate" }, "--dry-run", "try the files, and keep nothing" },
+        { { "migrate", "undo", "database restore" }, "--dry-run", "show the result, and change nothing" },
         { { "migrate" }, "--baseline VERSION", "adopt existing databases: only record the files up to this one" },
         { { "migrate" }, "--convention TOOL", "read the directory as this tool does, such as prisma, or plain" },
         { { "migrate" }, "--placeholder NAME=VALUE", "the value of ${NAME} in the files of Flyway or goose" },
         { { "migrate" }, "--out-of-order", "also run files that sort before an applied one" },
         { { "migrate" }, "--skip FILE", "record this file without running it" },
         { { "migrate" }, "--allow FILE", "run this file despite a refusal that suggests this option" },
-        { { "migrate" }, "--jobs N", "databases at a time (default: 8)" },
+        { { "migrate", "database restore", "history" }, "--jobs N", "databases at a time (default: 8)" },
         { { "database usage" }, "--sort COLUMN", "size, reads, writes, time, refusals or errors; largest first" },
         { { "database drop" }, "--with-owner", "also remove the users and roles that exist only for it, permanently" },
-        { { "database restore", "migrate" }, "--force",
-          "accept an inexact or irreversible restore, or extend a baseline" },
+        { { "database restore" }, "--before-migration VERSION", "the state just before that migration was applied" },
+        { { "database restore", "migrate", "undo" }, "--force",
+          "accept an inexact restore or a loss of values, or extend a baseline" },
         { { "backup", "dump", "database fork", "database restore" }, "--as-of TIME",
           "use a past state: a request, 16:05, or -10m" },
         { { "backup", "load", "restore" }, "--all", "all databases and their settings, as one tar archive" },
@@ -121,6 +122,7 @@ static const struct option flags[] = {
         { "once", no_argument, NULL, ONCE },     { "replace", no_argument, NULL, REPLACE },
         { "interval", required_argument, NULL, INTERVAL }, { "heartbeat", required_argument, NULL, HEARTBEAT },
         { "name", required_argument, NULL, NAME },
+        { "before-migration", required_argument, NULL, BEFORE_MIGRATION },
         { "to-time", required_argument, NULL, TO_TIME },
         { "to-index", required_argument, NULL, TO_INDEX },
         { "object", required_argument, NULL, OBJECT },
@@ -326,7 +328,8 @@ static rq_err take(void *arg, int flag) {
         case DATABASES: return fleet_take_patterns(&c->s, optarg, &c->fleet);
         case JOBS: return fleet_take_jobs(&c->s, optarg, &c->fleet);
         case STATUS: return take_migrate_mode(c, MIGRATE_STATUS);
-        case DRY_RUN: return take_migrate_mode(c, MIGRATE_DRY_RUN);
+        case BEFORE_MIGRATION: c->databases.before_migration = optarg; return RQ_OK;
+        case DRY_RUN: c->dry_run = true; return take_migrate_mode(c, MIGRATE_DRY_RUN);
         case BASELINE: return take_migrate_mode(c, MIGRATE_BASELINE);
         case CONVENTION: c->migrate.convention = optarg; return RQ_OK;
         case PLACEHOLDER: return take_placeholder(c);

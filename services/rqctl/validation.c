@@ -6,17 +6,27 @@
 #include "archive/tasks.h"
 #include "cluster/tasks.h"
 #include "databases/tasks.h"
+#include "history/tasks.h"
 #include "migrate/tasks.h"
 #include "options.h"
 #include "setup/tasks.h"
 
 /* Returns the message for a required option that is missing, or NULL. */
-static const char *missing_option(const control *c, const control_task *task) {
-        if (task->run == control_database_restore && c->as_of == NULL)
-                return "database restore needs --as-of, such as --as-of -1h. For a dropped one, use database undrop";
+static const char *missing_option(const control *c, const control_task *task, const char *argument) {
         if (c->access.with_access && !c->all && task->run_all == control_backup_all &&
             c->s.http.database.name[0] == '\0')
                 return "backup --with-access needs --database NAME";
+        if (task->run != control_database_restore)
+                return NULL;
+        if (argument == NULL && c->fleet.patterns == NULL)
+                return "too few arguments. Usage: rqctl database restore NAME, or with --databases PATTERN";
+        if (argument != NULL && c->fleet.patterns != NULL)
+                return "database restore takes either a name or --databases. Quote a pattern, as in 'shop-*'";
+        if (c->as_of != NULL && c->databases.before_migration != NULL)
+                return "database restore takes either --as-of or --before-migration";
+        if (c->as_of == NULL && (c->databases.before_migration ?: "")[0] == '\0')
+                return "database restore needs --as-of, such as --as-of -1h, or --before-migration. For a dropped "
+                       "one, use database undrop";
         return NULL;
 }
 
@@ -69,7 +79,7 @@ bool check_usage(const control *c, const control_task *task, const char *argumen
                 return false;
         }
         const char *problem =
-                missing_option(c, task) ?: options_misplaced(c, task, text) ?: conflicting_options(c, task);
+                missing_option(c, task, argument) ?: options_misplaced(c, task, text) ?: conflicting_options(c, task);
         if (problem != NULL) {
                 session_usage_error(&c->s, "%s", problem);
                 return false;

@@ -12,6 +12,10 @@ bool moment_check(session *s, const char *option, const char *text);
 /* All requests of the session are for this moment from now on. False: it is invalid, which was reported. */
 bool moment_enter(session *s, const char *text);
 
+/* Sends a read of a past state to a node that has exactly that state. If none has, an earlier one is read. The path
+ * must have a parameter. */
+void moment_send(http_client *http, const http_request *request, http_answer *answer);
+
 /* Asks which state that is, says so, and stays with it: -10m would be another one with each statement. False: it was
  * said why there is none. */
 bool moment_settle(session *s);

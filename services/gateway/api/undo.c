@@ -1,6 +1,7 @@
 /* Undo and branch apply (docs/undo.md, docs/branches.md).
  *
- *   GET /db/undo                 which requests have changed most rows, and what an undo would revert
+ *   GET /db/undo                 which requests have changed most rows, and what they have changed
+ *   GET /db/undo?plan            what the POST would do: the store executes the plan on a private copy
  *   POST /db/undo                reverts them
  *   POST /db/branches/ID/apply   makes the changes of a branch in the database
  *
@@ -10,12 +11,15 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "base/database_settings.h"
 #include "changes.pb-c.h"
 #include "cluster/backend_results.h"
 #include "cluster/change_tables.h"
+#include "cluster/database_names.h"
 #include "cluster/loads.h"
 #include "cluster/writers.h"
 #include "core/moment.h"
+#include "load/load_limit.h"
 #include "load_changes.h"
 #include "record.h"
 #include "request/endpoint.h"
@@ -38,6 +42,7 @@ typedef struct undo_request {
         uint64_t from_us, until_us;         /* of GET */
         Rq__ChangesRead__Form form;         /* of the next question to the store */
         uint64_t unflushed_bytes;
+        bool is_preview;
 } undo_request;
 
 _Static_assert(sizeof(undo_request) <= EXCHANGE_OWN_BYTES, "it has its place in the exchange");
@@ -174,10 +179,18 @@ static rq_err send_ask(exchange *ex, ipc_link *store) {
         m.form = r->form;
         m.max_bytes = PIECES_BYTES;
         m.strict = ex->params.strict;
+        m.force = ex->params.force;
+        m.preview = r->is_preview;
         return change_tables_ask(ex, store, m);
 }
 
 static void answer_sums(exchange *ex, const Rq__Changes *m, rq_bytes sums) {
+        static const char incomplete[] = ",\"incomplete\":true"; /* in a JSON string, its quotes would be escaped */
+        if (ex->params.complete && memmem(sums.data, sums.size, incomplete, sizeof incomplete - 1) != NULL) {
+                refuse(ex, 410, ERROR_GONE, "this node's changes start after that time: ask another node, or omit "
+                                            "complete to get those that it has");
+                return;
+        }
         rq_buf document = {0};
         rq_err e = rq_buf_append_bytes(&document, sums);
         if (e >= 0 && ex->params.strict) /* tells the client that no node would ignore it */
@@ -185,6 +198,27 @@ static void answer_sums(exchange *ex, const Rq__Changes *m, rq_bytes sums) {
         if (e >= 0)
                 e = rq_buf_printf(&document, ",\"oldest\":%llu}\n", (unsigned long long) m->oldest_index);
         api_answer_json(ex, e, &document);
+}
+
+static void ask(exchange *ex);
+
+/* The store's response can't know of the size limit, which the gateway applies. */
+static void take_preview(exchange *ex, const Rq__Changes *m, rq_bytes response) {
+        load_limit limit = { .limit_bytes = ex->op->size_limit, .is_exceeded = ex->op->is_above_limit };
+        char problem[LOAD_LIMIT_PROBLEM_BYTES], words[WORDS_BYTES];
+        rq_buf document = {0};
+        load_limit_set_growth(&limit, m->growth_bytes);
+        if (limit.limit_bytes != 0 && load_limit_refuses(&limit, problem)) {
+                (void) snprintf(words, sizeof words, "%s: %s", nothing_done(ex), problem);
+                refuse(ex, 507, ERROR_DATABASE_FULL, words);
+        } else if (m->outcome == RQ__CHANGES__OUTCOME__PLAN_FINISHED) {
+                api_answer_json(ex, rq_buf_append_bytes(&document, response) ?: rq_buf_append_text(&document, "}\n"),
+                                &document);
+        } else {
+                ((undo_request *) exchange_own(ex))->form = RQ__CHANGES_READ__FORM__PLAN_MORE;
+                ex->go_on = ask;
+                exchange_go_on(ex);
+        }
 }
 
 static void load_more(exchange *ex) { load_go_on(ex, LOAD_MORE); }
@@ -234,11 +268,13 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
                 rq__changes__free_unpacked(m, NULL);
                 return RQ_OK;
         }
-        if (r->form != RQ__CHANGES_READ__FORM__SUMS)
+        if (r->load.load != NULL)
                 load_set_growth(ex, m->growth_bytes);
         r->unflushed_bytes += frame->payload.size;
         if (r->form == RQ__CHANGES_READ__FORM__SUMS)
                 answer_sums(ex, m, frame->payload);
+        else if (r->is_preview)
+                take_preview(ex, m, frame->payload);
         else if (load_fed(ex, frame->payload) < 0)
                 refuse(ex, 503, ERROR_OVERLOADED, "out of memory, nothing was done");
         else if (!m->more)
@@ -267,7 +303,9 @@ static const exchange_wait for_changes = { .on_deadline = on_deadline, .reply = 
 
 static void ask(exchange *ex) {
         ipc_link *store = ipc_connector_link(ex->gw->store);
-        const unsigned minor = ex->params.strict ? IPC_MINOR_STRICT_UNDO : IPC_MINOR_UNDO;
+        const unsigned minor = ((const undo_request *) exchange_own(ex))->is_preview ? IPC_MINOR_UNDO_PREVIEW
+                               : ex->params.strict                                   ? IPC_MINOR_STRICT_UNDO
+                                                                                     : IPC_MINOR_UNDO;
         const bool sent = store != NULL && ipc_link_protocol_minor(store) >= minor && send_ask(ex, store) >= 0;
         exchange_hold(ex, sent ? &for_changes : &for_nothing, sent ? ANSWER_WAIT_US : 0);
 }
@@ -299,7 +337,14 @@ static void begin_plan(exchange *ex, uint64_t first_index, uint64_t last_index) 
         r->last_index = last_index;
         r->form = RQ__CHANGES_READ__FORM__PLAN_BEGIN;
         ex->on_free = end_plan;
-        load_begin_fed(ex, rq_bytes_of(LOAD_PLAN_MAGIC, LOAD_CHANGES_MAGIC_BYTES), ask, nothing_done(ex));
+        if (!r->is_preview)
+                load_begin_fed(ex, rq_bytes_of(LOAD_PLAN_MAGIC, LOAD_CHANGES_MAGIC_BYTES), ask, nothing_done(ex));
+        else if (database_is_read_only(ex))
+                refuse(ex, 409, ERROR_READ_ONLY, "nothing was undone: " READ_ONLY_TEXT);
+        else if (!share_take(ex, RESOURCE_CHANGE_READERS, &ex->holds.slot, 1))
+                share_refuse(ex, RESOURCE_CHANGE_READERS);
+        else
+                ask(ex);
 }
 
 /* --- what is asked ------------------------------------------------------------------------------- */
@@ -339,7 +384,7 @@ static bool read_span(exchange *ex, rq_bytes from, moment *ret_from, moment *ret
         return !ex->params.strict || may_be_strict(ex);
 }
 
-static void look(exchange *ex) {
+static void sum_up(exchange *ex) {
         undo_request *r = exchange_own(ex);
         moment from, to;
         if (!read_span(ex, ex->params.from.size > 0 ? ex->params.from : rq_bytes_text(HOUR_AGO), &from, &to))
@@ -364,7 +409,7 @@ static void look(exchange *ex) {
 }
 
 /* Undoes the entries that the client has seen: times would mean other requests by now. */
-static void take_back(exchange *ex) {
+static void plan_undo(exchange *ex) {
         moment from, to;
         if (ex->params.from.size == 0) {
                 api_refuse_invalid(ex, "from is missing: pass the index of the request to undo. GET /db/undo lists the "
@@ -378,6 +423,21 @@ static void take_back(exchange *ex) {
                 return;
         }
         begin_plan(ex, from.index, to.index);
+}
+
+static void look(exchange *ex) {
+        ((undo_request *) exchange_own(ex))->is_preview = ex->params.plan;
+        if (ex->params.plan)
+                plan_undo(ex);
+        else
+                sum_up(ex);
+}
+
+static void take_back(exchange *ex) {
+        if (ex->params.plan)
+                api_refuse_invalid(ex, "nothing was undone: for a preview, send the request with GET");
+        else
+                plan_undo(ex);
 }
 
 static void apply_branch(exchange *ex) {

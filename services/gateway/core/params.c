@@ -78,6 +78,8 @@ static const struct param {
         { "compress", FLAG, FIELD(compress), -1 },
         { "only", FLAG, FIELD(only), -1 },
         { "strict", FLAG, FIELD(strict), -1 },
+        { "plan", FLAG, FIELD(plan), -1 },
+        { "complete", FLAG, FIELD(complete), -1 },
         { "preserve_row_ids", TEXT, FIELD(preserve_row_ids), -1 },
         { "mirror", TEXT, FIELD(mirror), -1 },
 #undef FIELD

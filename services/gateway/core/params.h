@@ -17,7 +17,7 @@ typedef struct params {
         bool pretty, timings, transaction, associative, blob_array, qualify_columns, raft_index, token, typed;
         bool freshness_strict, once, row_ids_only, noleader, queue, wait, write, redirect, sync, nonvoters, vacuum;
         bool concurrent, exclusive, force, local, noprobe;
-        bool compress, only, strict, has_as_of, has_branch, has_databases;
+        bool compress, only, strict, plan, complete, has_as_of, has_branch, has_databases;
         bool has_q, has_session, has_key, has_null, has_freshness, has_timeout, has_linearizable_timeout;
         /* Decoded, and inside the parsed text; empty if absent. */
         rq_bytes q, session, level, key, ver, fmt, tables, databases, reader, from, to, as_of, branch;

@@ -250,6 +250,14 @@ static uint8_t *put_pair(uint8_t *p, uint32_t field, uint64_t first, uint64_t se
         return wire_put_bytes(p, field, fields, (size_t) (end - fields));
 }
 
+/* Moment: index 1, clock_us 2, complete 3. It is left out for the current state. */
+static uint8_t *put_moment(uint8_t *p, const message_query *q) {
+        uint8_t fields[3 * (1 + WIRE_VARINT_BYTES_MAX)];
+        uint8_t *end = wire_put_number(wire_put_number(fields, 1, q->as_of_index), 2, q->as_of_us);
+        end = wire_put_number(end, 3, end != fields && q->as_of_is_complete);
+        return wire_put_bytes(p, 15, fields, (size_t) (end - fields));
+}
+
 /* Principal: reads_only 1, hides_answers 2, user 3, rights 4. It is left out if it is empty. */
 static uint8_t *put_principal(uint8_t *p, const message_query *q) {
         const size_t size = 2u * ((unsigned) q->reads_only + q->hides_answers) + field_size(q->user) +
@@ -306,7 +314,7 @@ static uint8_t *put_query(uint8_t *p, const message_query *q) {
         if (kind == RQ__REQUEST__KIND__TRANSACTION_STEP)
                 p = put_interactive(p, &q->interactive);
         p = put_session(p, 14, q->session);
-        p = put_pair(p, 15, q->as_of_index, q->as_of_us);
+        p = put_moment(p, q);
         if (q->branch.size > 0)
                 p = put_branch(p, q);
         p = wire_put_number(p, 17, q->as_query);

@@ -34,7 +34,7 @@ static const struct { const char *name; size_t at; bool is_flag; } shown_params[
 #define VALUE(name) { #name, offsetof(params, name), false }
 #define FLAG(name)  { #name, offsetof(params, name), true }
         VALUE(table), VALUE(tables), VALUE(branch), VALUE(as_of), VALUE(from), VALUE(to), FLAG(only), FLAG(strict),
-        VALUE(preview),
+        VALUE(preview), FLAG(force),
 #undef VALUE
 #undef FLAG
 };

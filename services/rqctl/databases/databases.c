@@ -1,4 +1,4 @@
-/* rqctl database create|list|fork|limit|concurrent|read-only|restore|undrop */
+/* rqctl database create|list|fork|limit|concurrent|read-only|undrop */
 #include "databases/databases.h"
 
 #include <inttypes.h>
@@ -222,36 +222,6 @@ void control_database_switch(control *c, int count, char **words) {
                 session_usage_error(&c->s, "database %s takes on or off, not %s", words[0], words[2]);
         else if (change(c, on ? "PUT" : "DELETE", words[1], route, "", &r))
                 control_done(c, "The setting %s of the database %s is %s.", words[0], words[1], words[2]);
-}
-
-static void report_restore(control *c, const char *name, const json_value *result) {
-        const uint64_t previous = document_number(json_member(result, "previous"));
-        control_done(c, "Restored the database %s to its state after request %" PRIu64 ".", name,
-                     document_number(json_member(result, "as_of")));
-        if (!document_is_true(json_member(result, "exact")))
-                control_done(c, "That is earlier than requested: the node's history lacks the exact state.");
-        if (previous == 0)
-                control_done(c, "The history may not have kept the replaced state, so only a backup can reverse this.");
-        else
-                control_done(c, "To reverse this: rqctl database restore %s --as-of %" PRIu64, name, previous);
-}
-
-void control_database_restore(control *c, int count, char **words) {
-        RQ_CLEANUP(reply_done) reply r = {0};
-        char path[PATH_BYTES];
-        (void) count;
-        if (!read_name(c, words[1], &c->s.http.database) || !moment_enter(&c->s, c->as_of))
-                return;
-        (void) snprintf(path, sizeof path, "db/restore?timeout=%.32s%s", c->s.timeout != NULL ? c->s.timeout : "24h",
-                        c->databases.force ? "&force" : "");
-        const http_request request = { .method = "POST", .path = rq_bytes_text(path), .activity = "Restoring",
-                                       .endless = true };
-        http_send(&c->s.http, &request, &r.answer);
-        if (reply_read(c, &request, &r) && reply_needs_words(c, &r))
-                report_restore(c, words[1], r.root);
-        else if (r.root == NULL && reply_is_in_doubt(&r))
-                session_error(&c->s, "rqctl --database %s history shows a restore as a load. To reverse it, restore as "
-                              "of the request before it", words[1]);
 }
 
 void control_database_undrop(control *c, int count, char **words) {

@@ -9,8 +9,13 @@ void control_history_on(control *c, int count, char **words);
 void control_history_off(control *c, int count, char **words);
 void control_history_forget(control *c, int count, char **words);
 
-/* undo.c */
+/* requests.c */
 void control_history(control *c, int count, char **words);
+
+/* restore.c */
+void control_database_restore(control *c, int count, char **words);
+
+/* undo.c */
 void control_undo(control *c, int count, char **words);
 
 #endif

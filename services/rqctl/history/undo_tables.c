@@ -7,6 +7,7 @@
 #include "base/table_list.h"
 #include "client/core/statements.h"
 #include "client/show/text.h"
+#include "client/sql/moments.h"
 #include "client/sql/node_sql.h"
 
 void dropped_tables_done(dropped_tables *d) {
@@ -29,7 +30,7 @@ static char *ask_one(control *c, unsigned long long index, const char *sql, unsi
                              : rq_buf_append_text(&path, "db/query?q=");
         if (r < 0 || rq_url_escape(&path, rq_bytes_text(sql)) < 0)
                 return NULL;
-        http_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_buf_bytes(&path) }, &answer);
+        moment_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_buf_bytes(&path) }, &answer);
         if (answer.status != 200) {
                 session_error(&c->s, "cannot check for dropped tables (this requires the permission past):");
                 session_refused(&c->s, &answer, false);
@@ -128,7 +129,7 @@ bool dropped_tables_find(control *c, const json_value *schema, dropped_tables *r
              s = s->next) {
                 RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
                 const json_value *sql = json_member(s, "sql");
-                dropped_table one = { .statement = s, .index = number_of(json_member(s, "index")) };
+                dropped_table one = { .index = number_of(json_member(s, "index")) };
                 unsigned long long ignored;
                 if (sql == NULL || one.index < 2 || !statement_drops_table(sql->text, &text))
                         continue;
@@ -212,9 +213,9 @@ static bool load(control *c, const dropped_table *tables, size_t count) {
                         r = rq_buf_append_text(&path, ",");
         }
         if (r >= 0)
-                http_send(&c->s.http,
-                          &(http_request) { .method = "GET", .path = rq_buf_bytes(&path), .download = file,
-                                            .endless = true }, &saved);
+                moment_send(&c->s.http,
+                            &(http_request) { .method = "GET", .path = rq_buf_bytes(&path), .download = file,
+                                              .endless = true }, &saved);
         for (size_t i = 0; i < count && saved.status == 200; i++)
                 if (!is_still_last_state(c, &tables[i], saved.index) ||
                     !is_still_last_state(c, &tables[i], put_counter(c, &tables[i], file)))

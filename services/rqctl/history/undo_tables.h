@@ -8,7 +8,6 @@
 enum { DROPPED_MAX = 220 }; /* the node tells so many changes of the schema */
 
 typedef struct dropped_table {
-        const json_value *statement;     /* of the plan's changes of the schema */
         unsigned long long index, seen;  /* of its request, and of the state that has the table */
         char *name;
         bool is_taken;                   /* another table has its name now, so it is not restored */

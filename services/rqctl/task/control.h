@@ -28,7 +28,8 @@ typedef struct database_options {
         database_settings settings; /* those that an option has chosen */
         uint64_t id;                /* 0: none */
         const char *sort;           /* of usage, or NULL */
-        bool force, with_owner;     /* of restore; of drop */
+        const char *before_migration; /* of restore, or NULL */
+        bool force, with_owner;     /* of restore and undo; of drop */
 } database_options;
 
 /* Of the access commands. The strings may be NULL. */
@@ -80,6 +81,7 @@ typedef struct control {
         const char *ssh;        /* of install and certificates renew, or NULL */
         uint64_t wait_us;       /* of those and migrate; 0: the default */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
+        bool dry_run;           /* of undo and database restore */
         bool strict;            /* of undo */
         const char *as_of;      /* --as-of, or NULL */
         bool once, replace;     /* of mirror; replace also of restore, install and load */

@@ -6,7 +6,10 @@
 #include "disk/damage.h"
 #include "undo/planner.h"
 
-enum { PLANS_MAX = 32 }; /* RESOURCE_LOADS with its reserve, and as many that are being cancelled */
+enum {
+        PLANS_MAX    = 32, /* RESOURCE_LOADS with its reserve, and as many that are being cancelled */
+        PREVIEWS_MAX = 8,  /* counted apart, so that they never keep an undo from running */
+};
 
 typedef struct plan {
         rq_list node;
@@ -15,7 +18,7 @@ typedef struct plan {
         const database *database;
         change_log *branch;
         planner *planner;
-        bool in_use, finishes, is_damaged;
+        bool in_use, finishes, is_damaged, is_preview;
         planner_state state;
 } plan;
 
@@ -32,20 +35,22 @@ static void plan_free(plan *p) {
 static plan *plan_new(change_plans *plans, database *d, const Rq__ChangesRead *m, uint64_t branch_base,
                       change_log *branch) {
         size_t count = 0;
-        for (const rq_list *at = plans->all.next; at != &plans->all; at = at->next)
-                count++;
-        plan *p = count < PLANS_MAX ? calloc(1, sizeof *p) : NULL;
+        for (rq_list *at = plans->all.next; at != &plans->all; at = at->next)
+                count += RQ_LIST_ENTRY(at, plan, node)->is_preview == (bool) m->preview;
+        plan *p = count < (m->preview ? PREVIEWS_MAX : PLANS_MAX) ? calloc(1, sizeof *p) : NULL;
         if (p == NULL)
                 return NULL;
         rq_list_append(&plans->all, &p->node);
         p->database = d;
+        p->is_preview = m->preview;
         p->branch = branch != NULL ? change_log_hold(branch) : NULL;
         p->planner = planner_new(&(planner_request) {
                 .files = d->files, .database = database_changes(d),
                 .branch = branch, .first = m->from_index,
                 .last = branch != NULL && m->last_index == 0 ? change_log_span_get(branch).newest : m->last_index,
                 .branch_id = rq_bytes_of(m->branch.data, m->branch.len), .branch_base = branch_base,
-                .is_strict = m->strict, .foreign_keys = applier_foreign_keys(d->applier),
+                .is_strict = m->strict, .is_forced = m->force, .is_preview = m->preview,
+                .foreign_keys = applier_foreign_keys(d->applier),
         });
         if (p->planner != NULL)
                 return p;

@@ -14,6 +14,7 @@
 #include "sqlite/connection.h"
 #include "sqlite/sql_error.h"
 #include "undo/plan_run.h"
+#include "undo/undo_response.h"
 #include "undo_released/released.h"
 
 /* All processes together are to take no more than 32 MiB for a load; consensus takes 10 to 13 of
@@ -108,61 +109,12 @@ static void answer_rows(const rows_load_outcome *rows, json_writer *answer, uint
         json_rows_end(answer, elapsed_ns);
 }
 
-/* Lists the rows that an undo has skipped. */
-static void answer_skipped(const undo_outcome *undo, json_writer *answer, uint64_t elapsed_ns) {
-        static const json_column columns[] = { { .name = "table", .type = "text" }, { .name = "row", .type = "text" },
-                                               { .name = "why", .type = "text" } };
-        if (undo->left_count == 0)
-                return;
-        json_rows_begin(answer, columns, 3, (const char *const[]) { "text", "text", "text" });
-        for (size_t i = 0; i < undo->listed; i++) {
-                const undo_left *one = &undo->left[i];
-                json_row(answer);
-                json_cell_text(answer, rq_bytes_text(one->table));
-                if (one->row[0] != '\0')
-                        json_cell_text(answer, rq_bytes_text(one->row));
-                else
-                        json_cell_null(answer);
-                json_cell_text(answer, rq_bytes_text(one->why));
-        }
-        if (undo->left_count > undo->listed) {
-                char more[64];
-                (void) snprintf(more, sizeof more, "and %llu more",
-                                (unsigned long long) (undo->left_count - undo->listed));
-                json_row(answer);
-                json_cell_null(answer);
-                json_cell_null(answer);
-                json_cell_text(answer, rq_bytes_text(more));
-        }
-        json_rows_end(answer, elapsed_ns);
-}
-
-static rq_err answer_undo(const undo_outcome *undo, json_writer *answer, uint64_t elapsed_ns) {
-        RQ_CLEANUP(rq_buf_done) rq_buf members = {0};
-        const bool is_uncounted = undo->wrote_virtual && undo->done == 0 && !undo->is_incomplete;
-        rq_err r = omissions_write(&undo->omitted, &members);
-        if (r >= 0)
-                r = rq_buf_printf(&members, "%s", is_uncounted ? ",\"virtual_only\":true" : "");
-        if (r < 0)
-                return r;
-        if (undo->is_incomplete) {
-                json_note_code(answer, ERROR_CONFLICT);
-                json_error_result(answer, undo->problem, false);
-        } else {
-                json_write_result(answer, false, 0, (int64_t) undo->done, elapsed_ns);
-        }
-        answer_skipped(undo, answer, elapsed_ns);
-        json_end(answer, NULL);
-        json_put_members(answer, (const char *) members.data);
-        return RQ_OK;
-}
-
 static rq_err answer_result(const sql_load *l, json_writer *answer, uint64_t started_ns) {
         static const json_options plain = { .codes = true };
         json_begin(answer, &plain);
         json_note_code(answer, sql_error_code(l->problem.code));
         if (l->is_undo && (l->problem.text[0] == '\0' || l->undo.is_incomplete))
-                return answer_undo(&l->undo, answer, rq_clock_mono_ns() - started_ns);
+                return undo_response_write(&l->undo, rq_clock_mono_ns() - started_ns, answer);
         if (l->problem.text[0] != '\0')
                 json_error_result(answer, l->problem.text, false);
         else if (l->rows.loaded + l->rows.left_out_count > 0)
@@ -201,7 +153,7 @@ static void take_changes_back_with_vectors(sql_load *l, int fd) {
         }
         const int code = vector_guard_end(guard);
         if (code != SQLITE_OK && !load_is_trouble(&l->problem, code))
-                load_refuse(&l->problem, "%s. Drop the vector index to write these rows", guard->problem);
+                load_refuse(&l->problem, "%s" PLAN_VECTOR_ADVICE, guard->problem);
 }
 
 static void run_text(sql_load *l, int fd) {

@@ -83,6 +83,9 @@ static rq_err read_past(const database *d, past_job *job) {
         rq_err r = past_ask_open(d->files, d->applier, job->query->as_of, 0, &db, &index, job->problem);
         if (r >= 0 && request_export_content(job->query) == RQ__EXPORT__CONTENT_BACKUP)
                 r = check_backup(d, job, db, index);
+        if (r >= 0 && job->query->as_of != NULL && job->query->as_of->complete &&
+            !past_ask_is_complete(d->files, d->applier, job->query->as_of, db))
+                r = refuse_incomplete(job, db, index);
         if (r >= 0)
                 r = read_from(d, job, db, index, index);
         (void) past_db_close(db);

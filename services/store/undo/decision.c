@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/checksum.h"
+#include "undo/migration_records.h"
 #include "undo/virtual_tables.h"
 
 #define HELD_TEXT      "one of its changes conflicts with a later write"
@@ -283,6 +284,10 @@ static void note_made(const decision *d) {
                 columns |= d->pending[i] ? column_bit(i) : 0;
         d->planning->outcome.done += t->owner == NULL;
         s->attempt.is_written = true;
+        s->attempt.restores += c->from.cells == NULL;
+        s->attempt.reverts += is_update(c);
+        s->attempt.deletes += c->to.cells == NULL;
+        s->attempt.removes_values = s->attempt.removes_values || step_removes_values(c, d->pending);
         s->attempt.needs_key_check |= !only_completes_restore(d);
         s->attempt.has_new_rows |= d->pending[t->column_count];
         s->attempt.updated |= is_update(c) ? columns : 0;
@@ -307,6 +312,10 @@ static void note_skipped(decision *d, uint64_t refused) {
         subject *s = subject_of(d->planning, t);
         s->attempt.has_conflicts = true;
         s->attempt.lacks_rows |= refused == UINT64_MAX;
+        if (d->losses != NULL && c->from.cells == NULL && d->planned->index != THIS_ENTRY) {
+                const row_change deletion = row_change_inverse(c);
+                losses_check_change(d->losses, &deletion, d->planned->index);
+        }
         if (t->owner != NULL && RQ_TAKE(subject_of(d->planning, t->owner)->is_exact, false))
                 d->must_repeat = true;
         const bool stops_halfway = (get(d, MADE, d->row) & refused) != 0;
@@ -426,6 +435,9 @@ static void check_restored_row(decision *d, const crossing *insert) {
 static uint64_t judge(decision *d) {
         const row_change *c = &d->step.change;
         const char *why = protection(d);
+        char of_migration[UNDO_WHY_BYTES];
+        if (why == NULL && migration_records_keep(d->planning, trial_connection(d->trial), d->planned, of_migration))
+                why = of_migration;
         uint64_t refused = 0, place = get(d, PLACE, d->row);
         if (place == 0 && d->planned->age == 0 && c->from.cells != NULL && has_hidden_rowid(table_of(d))) {
                 place = stored_rowid(c->from.rowid);

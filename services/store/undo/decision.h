@@ -5,13 +5,15 @@
 #ifndef RQ_STORE_DECISION_H
 #define RQ_STORE_DECISION_H
 
+#include "undo/losses.h"
 #include "undo/trial.h"
 
-/* The caller sets the first six members. The two arrays have an element for each column of any table, and one more. */
+/* The caller sets the first seven members. The two arrays have an element for each column, and one more. */
 typedef struct decision {
         planning *planning;
         effects *effects;
         trial *trial;
+        losses *losses; /* NULL: they don't matter */
         plan_writer script;
         bool *pending, *kept; /* by column (step_writes()): the step is to write it; it is left as it is */
         step step;

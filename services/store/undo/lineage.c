@@ -117,6 +117,18 @@ static void define_columns(lineage *l, track *t, rq_bytes sql, sql_ddl *ddl) {
         note(l, r != RQ_ENOENT ? r : RQ_OK);
 }
 
+/* What was created during or after the patch has no values from before it. */
+static void note_removal(lineage *l, const track *t, const column *c, event now) {
+        removal *r = t->created.index == 0 && !t->is_shadow && (c == NULL || !c->is_added) ? allocate(l, sizeof *r)
+                                                                                           : NULL;
+        if (r == NULL)
+                return;
+        *r = (removal) { .earlier = l->removals, .track = t, .column = c != NULL ? c->name : NULL, .at = now,
+                         .table = t->former_name != NULL && t->renamed.index == now.index ? t->former_name : t->name,
+                         .written_at = t->last_write < now.index ? t->last_write : t->previous_write };
+        l->removals = r;
+}
+
 static void alter_column(lineage *l, track *t, const sql_ddl *ddl, event now) {
         column *c = ddl->kind != DDL_ADD_COLUMN ? track_name_column(l, t, ddl->column) : NULL;
         /* A name that the statement introduces was free, so a rebuild has removed any column that had it. */
@@ -126,11 +138,15 @@ static void alter_column(lineage *l, track *t, const sql_ddl *ddl, event now) {
                 stale->vanished = true;
         }
         if (ddl->kind == DDL_ADD_COLUMN) {
-                (void) add_column(l, t, ddl->column, now.in_patch);
+                column *added = add_column(l, t, ddl->column, now.in_patch);
+                if (added != NULL)
+                        added->is_added = true;
                 t->added_column = true;
+                t->has_new_column |= now.in_patch;
         } else if (c != NULL && ddl->kind == DDL_RENAME_COLUMN) {
                 c->name = copy_name(l, rq_bytes_text(ddl->new_name)) ?: c->name;
         } else if (c != NULL) {
+                note_removal(l, t, c, now);
                 c->exists = false;
                 c->may_be_moved = t->added_column || t->gained_column;
                 if (now.in_patch && !c->is_new && t->narrowed.index == 0)
@@ -327,6 +343,7 @@ static bool has_newer_table(const lineage *l, const track *renamed, const track 
 
 static void drop_table(lineage *l, track *t, event now) {
         track *successor = t->former_name != NULL ? track_find(l, t->former_name) : NULL;
+        note_removal(l, t, NULL, now);
         set_exists(l, t, false);
         t->dropped = now;
         /* A table that is rotated, not rebuilt, has a successor that many requests write to. */

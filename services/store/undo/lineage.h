@@ -62,6 +62,20 @@ bool lineage_lacks_columns(const lineage_version *v);
  * are gone. If a new column may have their values, that is also a problem of the table. */
 void lineage_check_values(const lineage *l, lineage_version *v, const change_item *item, omissions *omitted);
 
+/* Whether the patch has created the table of this change, or, for an update, has added a column to it. */
+bool lineage_is_new_place(const lineage_version *v, change_kind kind);
+
+/* Iteration over the schema changes that may have removed values from before the patch for good, from {0} on. */
+typedef struct lineage_removal {
+        const struct removal *removal;
+        const char *name, *column;      /* when its request began. column NULL: the table was dropped or rebuilt */
+        const catalog_table *successor; /* the table as it is now, or NULL */
+        uint64_t index;
+        uint64_t written_at;            /* the last entry before it that is known to have changed the table, or 0 */
+        bool in_patch;
+} lineage_removal;
+bool lineage_next_removal(const lineage *l, lineage_removal *result);
+
 /* Iteration over all tables, from {0} on. False: the end. The results are borrowed. */
 typedef struct lineage_result {
         const struct track *track;

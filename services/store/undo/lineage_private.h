@@ -14,6 +14,7 @@ typedef struct column {
         bool exists;
         bool vanished; /* it is gone without a DROP COLUMN: a rebuild has dropped or renamed it */
         bool is_new;   /* the patch has added it */
+        bool is_added; /* during or after the patch */
         bool may_be_moved; /* it was dropped after another was added, which may have its values */
         bool is_omitted;   /* lineage_check_values() has reported it */
 } column;
@@ -38,6 +39,7 @@ typedef struct track {
         bool is_unfollowed;          /* some of the patch's changes can't be mapped to its columns */
         bool has_two_copies;         /* either may be the one that continues it */
         bool added_column;           /* by an ADD COLUMN */
+        bool has_new_column;         /* the patch has added it */
         bool is_converted;           /* a migration may have changed the types of its values */
         bool has_patch_values;       /* inserts or updates */
         bool has_patch_writes;       /* other than by undos */
@@ -52,6 +54,15 @@ typedef struct track {
         bool is_wanted;
         char problem[UNDO_WHY_BYTES];
 } track;
+
+/* A DROP TABLE or a DROP COLUMN. */
+typedef struct removal {
+        const struct removal *earlier;
+        const track *track;
+        const char *table, *column; /* their names when the request began. The latter may be NULL */
+        event at;
+        uint64_t written_at;        /* the last entry before it that changed the table's rows, or 0 */
+} removal;
 
 struct lineage_version {
         track *track;
@@ -70,6 +81,7 @@ struct lineage {
         rq_table versions;
         uint64_t statements, before;
         struct old_name *old_names;
+        const removal *removals;     /* the last one */
         track *restoring;            /* the table that was restored last */
         const catalog *now;
         rq_err error;

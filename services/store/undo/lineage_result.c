@@ -213,6 +213,29 @@ void lineage_check_values(const lineage *l, lineage_version *v, const change_ite
         }
 }
 
+bool lineage_is_new_place(const lineage_version *v, change_kind kind) {
+        return v->track->created.in_patch || (kind == CHANGE_UPDATE && v->track->has_new_column);
+}
+
+static bool is_restored(const removal *r) {
+        for (const absence *a = r->track->absences; a != NULL; a = a->earlier)
+                if (a->dropped.statement == r->at.statement)
+                        return true;
+        return false;
+}
+
+bool lineage_next_removal(const lineage *l, lineage_removal *result) {
+        const removal *r = result->removal != NULL ? result->removal->earlier : l->removals;
+        while (r != NULL && is_restored(r))
+                r = r->earlier;
+        if (r == NULL)
+                return false;
+        *result = (lineage_removal) { .removal = r, .name = r->table, .column = r->column, .index = r->at.index,
+                                      .successor = r->track->table, .written_at = r->written_at,
+                                      .in_patch = r->at.in_patch };
+        return true;
+}
+
 bool lineage_next(const lineage *l, lineage_result *result) {
         const track *t = result->track != NULL ? result->track->next : l->tracks;
         if (t == NULL)

@@ -45,7 +45,7 @@ static void check(const run *r, int code) {
         if (code == SQLITE_NOMEM) {
                 r->outcome->error = RQ_ENOMEM;
         } else if (code == SQLITE_FORMAT || code == SQLITE_NOTFOUND) {
-                refuse(r, code == SQLITE_FORMAT ? "the changes arrived damaged" : "a row lacks its expected values");
+                refuse(r, code == SQLITE_FORMAT ? "the changes arrived damaged" : PLAN_MISMATCH_TEXT);
         } else {
                 const bool is_last = sqlite3_errcode(db) % 256 == code % 256;
                 refuse(r, is_last ? sqlite3_errmsg(db) : sqlite3_errstr(code));

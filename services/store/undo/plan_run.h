@@ -8,6 +8,9 @@
 #include "sqlite/writer_functions.h"
 #include "undo/undo_outcome.h"
 
+#define PLAN_MISMATCH_TEXT "a row lacks its expected values"
+#define PLAN_VECTOR_ADVICE ". Drop the vector index to write these rows"
+
 typedef struct plan_input {
         writer_functions *functions;
         capture *capture;    /* or NULL */

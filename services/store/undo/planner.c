@@ -12,6 +12,8 @@
 #include "sqlite/connection.h"
 #include "undo/decision.h"
 #include "undo/lineage.h"
+#include "undo/migration_records.h"
+#include "undo/preview.h"
 #include "undo/virtual_tables.h"
 
 enum { STEP_READ_BYTES = 2 * 1024 * 1024, LAST_CHUNK_BYTES = 256 * 1024, COLUMNS_MAX = 32767, ATTEMPTS_MAX = 100 };
@@ -52,6 +54,8 @@ struct planner {
         effects effects;
         plan_writer draft;
         decision decision;
+        preview *preview;
+        loss refusal;
         uint64_t patch_rows, added_bytes, removed_bytes;
         uint64_t written_bytes, flushed_bytes, script_at, result_at; /* in the plan */
         uint32_t attempts;
@@ -109,7 +113,8 @@ planner *planner_new(const planner_request *request) {
         p->decision = (decision) { .planning = &p->planning, .effects = &p->effects, .pending = columns };
         p->lineage = lineage_new(is_branch(p) ? 0 : request->first - 1);
         p->written_bytes = LOAD_CHANGES_MAGIC_BYTES;
-        if (p->lineage == NULL || columns == NULL || p->planning.outcome.left == NULL)
+        p->preview = request->is_preview ? preview_new(&p->planning, request->files) : NULL;
+        if (p->lineage == NULL || columns == NULL || p->planning.outcome.left == NULL || !is_well(p))
                 return planner_free(p);
         p->decision.kept = columns + COLUMNS_MAX + 1;
         p->decision.step.uses = (uint8_t *) p->decision.kept + COLUMNS_MAX + 1;
@@ -121,6 +126,8 @@ planner *planner_free(planner *p) {
         if (p == NULL)
                 return NULL;
         (void) trial_free(p->decision.trial);
+        (void) losses_free(p->decision.losses);
+        (void) preview_free(p->preview);
         free(p->decision.pending);
         effects_done(&p->effects);
         (void) lineage_free(p->lineage);
@@ -128,7 +135,8 @@ planner *planner_free(planner *p) {
         free(p->planning.outcome.left);
         free(p->planning.subjects);
         catalog_clear(&p->planning.now);
-        rq_buf *const buffers[] = { &p->marks, &p->piece, &p->tables, &p->rows, &p->decision.halfway };
+        rq_buf *const buffers[] = { &p->marks, &p->piece, &p->tables, &p->rows, &p->decision.halfway,
+                                    &p->planning.schema_requests };
         for (size_t i = 0; i < sizeof buffers / sizeof buffers[0]; i++)
                 rq_buf_done(buffers[i]);
         free(p);
@@ -169,9 +177,11 @@ static void take_other(planner *p, const change_item *item) {
         if (p->pass != DRAFT_FORWARD || !of_patch)
                 return;
         omissions_visit_other(omitted, item, p->filter);
-        if (is_sql && !lineage_is_reverted(p->lineage, p->at.statements))
-                omissions_add(omitted, (omission) { .kind = OMITTED_SCHEMA, .index = item->index,
-                                                    .name = sql_start(item->text) });
+        if (!is_sql || lineage_is_reverted(p->lineage, p->at.statements))
+                return;
+        omissions_add(omitted, (omission) { .kind = OMITTED_SCHEMA, .index = item->index,
+                                            .name = sql_start(item->text) });
+        migration_records_note_statement(&p->planning, item);
 }
 
 static uint64_t name_of(const planner *p, const change_item *item) {
@@ -196,12 +206,14 @@ static void draft(planner *p, const row_item *row, const crossing *planned) {
         if (!step_describe(&p->decision.step, planned))
                 return;
         effects_watch(&p->effects, planned, p->decision.step.uses);
-        s->needs_trial |= c->layout->converts || p->has_migrations || t->owner != NULL;
+        s->needs_trial |= c->layout->converts || p->has_migrations || t->owner != NULL || is_migration_table(t);
         s->in_patch = subject_of(&p->planning, t->owner ?: t)->in_patch = true;
         if (planned->is_restored)
                 return;
         if (step_is_possible(c))
                 plan_put_step(&p->draft, &p->decision.step);
+        if (p->decision.losses != NULL)
+                losses_watch(p->decision.losses, planned, lineage_is_new_place(row->version, row->item.kind));
         s->has_inserts |= row->item.kind == CHANGE_INSERT;
         s->ages |= column_bit(planned->age);
         p->added_bytes += stored_bytes(t, &c->to);
@@ -228,12 +240,27 @@ static void take_step(planner *p, const row_item *row, bool is_restored) {
                 decision_take(&p->decision, &planned);
 }
 
+static void follow(planner *p, const row_item *row, const catalog_table *t) {
+        subject *s = subject_of(&p->planning, t->owner ?: t);
+        const bool may_conflict = s->in_patch || t->is_linked, is_of_undo = row->item.origin.last != 0,
+                   may_be_source = p->decision.losses != NULL && losses_have_sample(p->decision.losses) &&
+                                   row->item.kind != CHANGE_INSERT && (!is_of_undo || row->item.origin.branch != 0);
+        crossing later;
+        if ((!may_conflict && !may_be_source) || !read_row(p, row, &later))
+                return;
+        if (may_be_source)
+                losses_check_change(p->decision.losses, &later.change, later.index);
+        if (!may_conflict)
+                return;
+        s->is_written_later = subject_of(&p->planning, t)->needs_trial = true;
+        effects_follow(&p->effects, &later, is_of_undo);
+}
+
 static void take_row(planner *p, const row_item *row) {
         const change_item *item = &row->item;
         const bool of_patch = in_patch(p, item->index);
         const lineage_role role = lineage_role_of(row->version, item->index, of_patch);
         const catalog_table *t = lineage_layout(row->version)->table;
-        crossing later;
         if (p->pass == DRAFT_FORWARD && of_patch)
                 lineage_check_selection(row->version, item->index, &p->planning.outcome.omitted);
         if (t == NULL || role == LINEAGE_IDLE)
@@ -246,9 +273,8 @@ static void take_row(planner *p, const row_item *row) {
         } else if (p->pass != FOLLOW) {
                 if (role == LINEAGE_PATCH || (role == LINEAGE_RESTORED && item->kind == CHANGE_INSERT && !t->owner))
                         take_step(p, row, role == LINEAGE_RESTORED);
-        } else if (role == LINEAGE_KEEP && (s->in_patch || t->is_linked) && read_row(p, row, &later)) {
-                s->is_written_later = subject_of(&p->planning, t)->needs_trial = true;
-                effects_follow(&p->effects, &later, item->origin.last != 0);
+        } else if (role == LINEAGE_KEEP) {
+                follow(p, row, t);
         }
 }
 
@@ -336,6 +362,8 @@ static void end_survey(planner *p) {
         all->subjects = calloc((size_t) all->now.table_count + 1, sizeof *all->subjects);
         note(p, all->subjects == NULL ? RQ_ENOMEM : is_well(p) ? lineage_resolve(p->lineage, &all->now, p->filter) : 0);
         effects_init(&p->effects, all, p->patch_rows);
+        if (!is_branch(p) && !p->request.is_forced && (p->decision.losses = losses_new(all)) == NULL)
+                note(p, RQ_ENOMEM);
         for (lineage_result t = {0}; is_well(p) && lineage_next(p->lineage, &t);)
                 if (t.table != NULL)
                         *subject_of(all, t.table) = (subject) {
@@ -403,12 +431,34 @@ static void conclude(planner *p, bool is_decided) {
                                 o->left->row[0] != '\0' ? ", row " : "", o->left->row, o->left->why, others);
         else if (!is_decided)
                 (void) snprintf(o->problem, sizeof o->problem, "skipped rows have too many levels of children");
-        else if (!is_branch(p))
+        else if (p->decision.losses != NULL)
+                p->refusal = losses_conclude(p->decision.losses, p->request.first - 1, o->problem);
+        o->is_incomplete |= p->refusal != LOSS_NONE;
+        if (!is_branch(p) && o->problem[0] == '\0')
                 name_counters(&p->planning, db);
         p->result_at = p->written_bytes + plan_put_result(&p->decision.script, &p->origin, p->script_at);
         note(p, o->omitted.error);
-        p->decision.trial = trial_free(p->decision.trial);
         begin_pass(p, CONFIRM);
+        if (p->preview != NULL)
+                p->last = 0; /* it shows the database as its copy has it */
+        else
+                p->decision.trial = trial_free(p->decision.trial);
+}
+
+static planner_state end_following(planner *p, bool finish, const rq_buf *out) {
+        if (!finish && p->preview == NULL)
+                return PLANNER_CAUGHT_UP;
+        const bool has_copy = p->decision.trial != NULL;
+        if (!has_copy && (p->decision.trial = trial_new(p->request.files, &p->effects)) == NULL)
+                return PLANNER_WORKING;
+        if (!has_copy && p->preview != NULL) { /* without the lock, the copy may have further changes */
+                p->last = change_log_span_get(p->log).newest;
+                return PLANNER_WORKING;
+        }
+        p->followed = p->at;
+        virtual_tables_begin(&p->planning, trial_connection(p->decision.trial));
+        begin_attempt(p, out);
+        return PLANNER_WORKING;
 }
 
 static planner_state end_pass(planner *p, bool finish, rq_buf *out) {
@@ -416,23 +466,18 @@ static planner_state end_pass(planner *p, bool finish, rq_buf *out) {
                 end_survey(p);
         if (p->pass == DRAFT_FORWARD)
                 omissions_end(&p->planning.outcome.omitted);
-        if (p->pass == FOLLOW) {
-                if (!finish)
-                        return PLANNER_CAUGHT_UP;
-                p->followed = p->at;
-                p->decision.trial = trial_new(p->request.files, &p->effects);
-                if (p->decision.trial == NULL)
-                        return PLANNER_WORKING;
-                virtual_tables_begin(&p->planning, trial_connection(p->decision.trial));
-                begin_attempt(p, out);
-        } else if (p->pass == DECIDE_BACKWARD) {
+        if (p->pass == DRAFT_BACKWARD && p->decision.losses != NULL)
+                losses_check_schema(p->decision.losses, p->lineage, p->request.files);
+        if (p->pass == FOLLOW)
+                return end_following(p, finish, out);
+        if (p->pass == DECIDE_BACKWARD) {
                 const bool is_decided = decision_end_attempt(&p->decision);
                 if (is_decided || p->attempts == ATTEMPTS_MAX)
                         conclude(p, is_decided);
                 else
                         begin_attempt(p, out);
         } else if (p->pass == CONFIRM) {
-                if (p->written_bytes + out->size - p->flushed_bytes > LAST_CHUNK_BYTES)
+                if (p->preview == NULL && p->written_bytes + out->size - p->flushed_bytes > LAST_CHUNK_BYTES)
                         return PLANNER_CAUGHT_UP;
                 note(p, change_put_word(out, p->result_at) ?: change_put_word(out, p->last));
                 return PLANNER_FINISHED;
@@ -447,7 +492,7 @@ planner_state planner_step(planner *p, const change_filter *filter, bool finish,
         const rq_err before = p->planning.outcome.error;
         p->filter = filter;
         p->draft.out = p->decision.script.out = out;
-        if ((p->pass == FOLLOW || p->pass == CONFIRM) && p->at.index > p->last)
+        if ((p->pass == FOLLOW || p->pass == CONFIRM) && p->at.index > p->last && p->preview == NULL)
                 p->last = change_log_span_get(p->log).newest;
         for (size_t bytes = 0; is_well(p) && state == PLANNER_WORKING && bytes < STEP_READ_BYTES &&
                                out->size < filter->bytes_max; bytes += p->piece.size)
@@ -456,6 +501,11 @@ planner_state planner_step(planner *p, const change_filter *filter, bool finish,
         p->written_bytes += out->size;
         if (state == PLANNER_CAUGHT_UP)
                 p->flushed_bytes = p->written_bytes;
+        if (p->preview != NULL)
+                preview_take(p->preview, out);
+        if (p->preview != NULL && state == PLANNER_FINISHED && is_well(p) &&
+            !preview_run(p->preview, p->decision.trial, p->refusal, out))
+                fail(p, PLANNER_RETRY, 0);
         const rq_err r = p->planning.outcome.error;
         if (r < 0 && r != RQ_EFULL && before >= 0)
                 (void) rq_log_error(r, "Cannot prepare an undo or the changes of a branch");

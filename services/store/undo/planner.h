@@ -20,6 +20,8 @@ typedef struct planner_request {
         rq_bytes branch_id;
         uint64_t branch_base; /* the last entry of the database that the branch contains */
         bool is_strict, foreign_keys;
+        bool is_forced;       /* the undo may destroy the last copy of values */
+        bool is_preview;      /* the only output is the undo's response (preview.h). It needs no lock */
 } planner_request;
 
 planner *planner_new(const planner_request *request); /* NULL: out of memory */

@@ -23,6 +23,8 @@ typedef struct subject {
         uint64_t ages;         /* a bit for each age of its steps */
         struct {
                 bool is_written, has_new_rows; /* the latter: rows were inserted or deleted */
+                uint64_t restores, reverts, deletes; /* steps that insert, update and delete */
+                bool removes_values;
                 bool needs_key_check;          /* in the log, if foreign keys are enforced */
                 bool has_conflicts, lacks_rows; /* a value was skipped; a whole row was */
                 bool has_moved_rows;           /* a row didn't get its recorded rowid */
@@ -48,6 +50,7 @@ typedef struct planning {
         bool is_branch, foreign_keys;
         undo_outcome outcome; /* its error is the first failure: RQ_EFULL means too many effects */
         uint64_t reports;
+        rq_buf schema_requests; /* uint64_t, ascending: the entries of the patch whose schema changes stay */
 } planning;
 
 static inline subject *subject_of(const planning *p, const catalog_table *t) { return &p->subjects[t - p->now.tables]; }

@@ -1,5 +1,6 @@
 #include "undo/trial.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "execute/entry_context.h"
@@ -104,6 +105,21 @@ int trial_make(trial *t, const step *s) {
         return code;
 }
 
+void trial_run_plan(trial *t, int fd, undo_outcome *ret_outcome) {
+        const plan_input input = { .functions = &t->context.functions, .io = &files_io_kernel, .fd = fd,
+                                   .foreign_keys = t->effects->planning->foreign_keys };
+        vector_guard *guard = &t->context.vectors;
+        trial_restart(t);
+        vector_guard_begin(guard, VECTOR_WATCH_ROWS);
+        plan_run(&input, ret_outcome);
+        if (ret_outcome->error < 0 || ret_outcome->problem[0] != '\0')
+                (void) vector_guard_cancel(guard);
+        else if (vector_guard_end(guard) != SQLITE_OK)
+                (void) snprintf(ret_outcome->problem, sizeof ret_outcome->problem, "%.400s" PLAN_VECTOR_ADVICE,
+                                guard->problem);
+        planning_note(t->effects->planning, view_failure(t->view));
+}
+
 bool trial_has_parent(trial *t, const catalog_link *link, const change_cell *child) {
         sqlite3_stmt **query = &t->parent_queries[link - t->effects->planning->now.links];
         if (*query == NULL) {
@@ -133,7 +149,7 @@ void trial_add_equal(trial *t, const catalog_table *table, uint64_t identity, in
         effects_set(e, FIRST_EQUAL, identity, 0, stored_rowid(rowid));
 }
 
-static change_cell read_cell(sqlite3_stmt *row, int at) {
+change_cell trial_read_cell(sqlite3_stmt *row, int at) {
         const int type = sqlite3_column_type(row, at);
         if (type == SQLITE_INTEGER)
                 return (change_cell) { .kind = VALUE_INTEGER, .integer = sqlite3_column_int64(row, at) };
@@ -147,7 +163,7 @@ static change_cell read_cell(sqlite3_stmt *row, int at) {
 static void index_row(trial *t, const row_layout *layout, sqlite3_stmt *row, change_cell *cells) {
         uint64_t whole = 0;
         for (uint32_t i = 0; i < layout->table->column_count; i++) {
-                cells[i] = read_cell(row, (int) i + 1);
+                cells[i] = trial_read_cell(row, (int) i + 1);
                 whole = row_cell_hash(whole, &cells[i]);
         }
         const uint64_t identity = row_content_hash(layout, cells);

@@ -5,6 +5,7 @@
 
 #include "storage/files.h"
 #include "undo/effects.h"
+#include "undo/plan_run.h"
 #include "undo/plan_writer.h"
 
 typedef struct trial trial;
@@ -18,6 +19,12 @@ void trial_restart(trial *t);
 
 /* Returns SQLITE_OK, SQLITE_NOTFOUND or the extended code of an error, whose message is on the connection. */
 int trial_make(trial *t, const step *s);
+
+/* Takes all steps back, and executes a complete plan as the log would. The caller frees the outcome's lists. */
+void trial_run_plan(trial *t, int fd, undo_outcome *ret_outcome);
+
+/* A column of the current row. It borrows from the statement. */
+change_cell trial_read_cell(sqlite3_stmt *row, int at);
 
 /* Whether a row has the key that this child refers to. */
 bool trial_has_parent(trial *t, const catalog_link *link, const change_cell *child);

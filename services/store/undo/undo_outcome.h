@@ -32,7 +32,7 @@ typedef struct undo_outcome {
         /* If one of these is set, the caller rolls back. */
         char problem[UNDO_PROBLEM_BYTES]; /* why the operation is refused, or "" */
         bool is_transient;   /* the problem may not occur on a retry */
-        bool is_incomplete;  /* the problem is that a strict undo would leave out what is listed */
+        bool is_incomplete;  /* the planner has refused it, and the response has the lists */
         int code;            /* SQLite's code of a failure other than a conflict; its message is in `problem` */
         rq_err error;        /* RQ_EIO, RQ_ENOMEM */
 } undo_outcome;

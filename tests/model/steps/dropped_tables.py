@@ -10,7 +10,7 @@ from oracle.listing import LISTED_AT_MOST, SOME_ROW
 from oracle.plan import plan_undo
 from oracle.rebuilds import has_false_rebuild
 from steps import action, generator
-from steps.undo import adopt
+from steps.undo import adopt, run_rqctl
 
 
 def losses(entry):
@@ -73,7 +73,7 @@ def undo_drop(trial, step):
     entry = trial.entry(step["of"])
     if not is_testable(trial, entry):
         return "skipped"
-    status, output, errors = trial.run("rqctl", trial.node(step), "undo", "--yes", str(entry.first))
+    status, output, errors = run_rqctl(trial, step, str(entry.first))
     said, actual, restored = output + errors, trial.observe(), set()
     old = content.opened(trial.history[trial.history.index(entry) - 1].image)
     for serial, table in losses(entry).items():

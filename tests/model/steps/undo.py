@@ -2,6 +2,7 @@
 
 import datetime
 import json
+import re
 from collections import namedtuple
 from itertools import pairwise
 
@@ -86,11 +87,31 @@ def result_of(document):
     return Result(done.get("error"), skipped[0]["values"] if skipped else [], omitted, done.get("rows_affected", 0))
 
 
+def is_refused_for_loss(trial, said):
+    """Such a refusal changes nothing, and names a request that has removed something."""
+    found = re.search(r"may be the last copy: request (\d+) (dropped|rebuilt|removed)", said)
+    if not found:
+        return False
+    kinds = {entry.kind for entry in trial.history if entry.first <= int(found[1]) <= entry.last}
+    if not kinds or (found[2] != "removed" and not kinds & {"schema", "opaque"}):
+        raise Fault("undo: refused for a loss without cause", said)
+    content.require_same("undo that is refused for a loss", trial.expected(), trial.observe())
+    return True
+
+
+def run_rqctl(trial, step, *words):
+    """The oracle judges the forced undo, if rq asks for that. A restore of dropped tables may precede the refusal."""
+    status, output, errors = trial.run("rqctl", trial.node(step), "undo", "--yes", *words)
+    if (" is back." in errors and "may be the last copy" in errors) or is_refused_for_loss(trial, errors):
+        return trial.run("rqctl", trial.node(step), "undo", "--yes", "--force", *words)
+    return status, output, errors
+
+
 def undo_by_rqctl(trial, step, *words):
     """Also checks the exit status."""
     options = ["--table", ",".join(step["tables"])] if step.get("tables") else []
     options += ["--strict"] if step.get("strict") else []
-    status, output, errors = trial.run("rqctl", trial.node(step), "undo", "--yes", "--json", *words, *options)
+    status, output, errors = run_rqctl(trial, step, "--json", *words, *options)
     if status and not output:
         return Result(errors)
     document = json.loads(output)
@@ -105,13 +126,35 @@ def undo_by_rqctl(trial, step, *words):
     return result
 
 
+def ask_undo(trial, node, method, **parameters):
+    reply = trial.deployment.bounded("undo", node, lambda: trial.request(node, method, "/db/undo", **parameters))
+    if reply.status >= 500:
+        raise Fault("undo: server error", reply.error())
+    if reply.status != 200:
+        return Result(reply.error()), None
+    return result_of(reply.json()), reply.json()
+
+
+def undo_as_previewed(trial, node, **parameters):
+    preview, document = ask_undo(trial, node, "GET", plan=True, **parameters)
+    result, _ = ask_undo(trial, node, "POST", **parameters)
+    is_refused_in_log = preview.refusal and result.refusal == "400 nothing was undone: " + preview.refusal
+    if preview != result and not is_refused_in_log:
+        raise Fault("undo: the preview differs from the result", "%s\n%s" % (preview, result))
+    if not result.refusal:
+        counts = [table.get(kind, 0) for table in document["plan"] for kind in ("restores", "reverts", "deletes")]
+        if sum(counts) != result.rows_affected:
+            raise Fault("undo: the preview's tables don't add up", str(document))
+    return result
+
+
 def undo_by_http(trial, step, first, last):
     node, tables = trial.node(step), ",".join(name.replace(",", "%2C") for name in step.get("tables", ()))
     parameters = {"from_": first.first, "to": last.last, "tables": tables or None, "strict": step.get("strict")}
-    reply = trial.deployment.bounded("undo", node, lambda: trial.request(node, "POST", "/db/undo", **parameters))
-    if reply.status >= 500:
-        raise Fault("undo: server error", reply.error())
-    return result_of(reply.json()) if reply.status == 200 else Result(reply.error())
+    result = undo_as_previewed(trial, node, **parameters)
+    if is_refused_for_loss(trial, result.refusal or ""):
+        return undo_as_previewed(trial, node, force=True, **parameters)
+    return result
 
 
 @action("undo")

@@ -112,8 +112,18 @@ def odd_names(c, db):
     db.undo([db.write('DELETE FROM "jars, old"', "DELETE FROM jars"), "--table", "jars,jars%2c old", "--strict"], 0, "2 row changes")
 
 
+def preview_and_last_copy(c, db):
+    db.write("CREATE TABLE person(id INTEGER PRIMARY KEY, name)", "INSERT INTO person VALUES(1, 'Fiona'), (2, 'Declan')")
+    deleted = db.write("DELETE FROM person")
+    db.write("INSERT INTO person VALUES(2, 'Newcomer')")
+    db.undo([deleted, "--dry-run"], 0, "will be skipped", "another row has its key now")
+    moved = db.write("ALTER TABLE person ADD full_name", "UPDATE person SET full_name = name", "ALTER TABLE person DROP name")
+    db.undo([moved], 1, "last copy", "dropped the column person.name", "--as-of %d" % (moved - 1))
+    c.check(db.values("SELECT full_name FROM person") == ["Newcomer"], "neither a preview nor a refusal changes anything")
+
+
 def check_all(c, db):
-    for part in (exit_status, other_tables, odd_names, outside_tables):
+    for part in (exit_status, preview_and_last_copy, other_tables, odd_names, outside_tables):
         part(c, db)
 
 

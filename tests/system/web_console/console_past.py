@@ -150,7 +150,7 @@ def undo_of_a_request(c):
     b.press(".tools button", "History")
     type_time(b, "From", str(first), "1 changed, 2 deleted")
     preview = undo("Cancel")
-    c.check(all(part in preview for part in (name + " 3 0 0", "other 0 1 0", "CREATE INDEX stays", "user_version")), "the preview has all tables: %s" % preview)
+    c.check(all(part in preview for part in (name + " 2 0 0", "other 0 1 0", "another row has its key now", "CREATE INDEX stays", "user_version")), "the preview has all tables: %s" % preview)
     c.check(query(node, "SELECT v FROM other") == [("wrong",)], "Cancel undoes nothing")
     undo("Undo")
     outcome = b.one("dialog", "partly undone").text
@@ -174,3 +174,9 @@ def undo_of_a_request(c):
     undo("Undo")
     b.one("dialog", "0 row changes reverted")
     c.check(query(node, "SELECT v FROM %s ORDER BY 1" % quoted) == [(1,), (2,), (3,)], "a repeated undo restores the rest")
+    b.press("dialog button", "Close")
+
+    mistake = write(node, "UPDATE %s SET v = (SELECT v FROM other)" % quoted, "ALTER TABLE other RENAME TO gone", "DROP TABLE gone")
+    type_time(b, "From", str(mistake - 1), "3 changed")
+    c.check("may be the last copy" in undo("Undo and lose these values"), "the preview warns of a loss")
+    b.one("dialog", "3 row changes reverted")

@@ -11,7 +11,9 @@ import { may } from "../base/session.js";
  * @typedef {{table: string, within_virtual?: boolean, inserted?: number, updated?: number, deleted?: number}} TableChanges
  * @typedef {{index: number, commit_timestamp: number, tables: TableChanges[]}} WriteRequest
  * @typedef {{kind: string, name: string | null, why: string}} Omission
- * @typedef {{requests: number, tables: TableChanges[], largest: WriteRequest[], schema: {sql?: string}[], omitted?: Omission[]}} Summary
+ * @typedef {{requests: number, largest: WriteRequest[]}} Summary
+ * @typedef {{table: string, virtual?: boolean, restores?: number, reverts?: number, deletes?: number}} TablePlan
+ * @typedef {{results: {error?: string, values?: [string | null, string | null, string][]}[], plan?: TablePlan[], omitted?: Omission[], loses?: string}} Preview
  */
 
 const KINDS = /** @type {const} */ (["inserted", "updated", "deleted"]);
@@ -33,30 +35,45 @@ function listOmitted(heading, omitted) {
   return [h("p", {}, heading), tableOf(["Kind", "Name", "Reason"], omitted.map(({ kind, name, why }) => [kind, visible(name ?? ""), withDatabase(why)]))];
 }
 
-/** Shows what the undo would do in all tables, and asks. @param {number} index */
-async function confirmUndo(index) {
-  /** @type {Summary} */
-  const { tables, schema, omitted = [] } = await json(`/db/undo?from=${index}`);
-  const rows = tables.filter((t) => !t.within_virtual).map((t) => [visible(t.table), ...[t.deleted, t.updated, t.inserted].map((n) => count(n ?? 0))]);
-  const statements = schema.flatMap(({ sql }) => sql ?? []);
-  const content = h("div.undo", {}, tableOf(["Table", "Rows to restore", "Rows to revert", "Rows to delete"], rows),
-    tables.some((t) => t.within_virtual) ? h("p", {}, "Virtual tables, such as full-text indexes, are reverted too, or listed afterwards.") : null,
-    statements.length > 0 ? [h("p", {}, "These schema changes are not reverted. To restore a dropped table, run ", h("code", {}, withDatabase(`rqctl undo ${index}`)), " instead."), h("pre.value", {}, statements.join(";\n"))] : null,
-    listOmitted("These changes will not be undone:", omitted),
-    h("p.quiet", {}, "The undo is one transaction. It doesn't overwrite later writes: such rows are left out and listed."));
-  return await show(`Undo request ${index}${inDatabase()}?`, [content], [h("button", { value: "", autofocus: true }, "Cancel"), h("button.danger", { value: "yes" }, "Undo")]) === "yes";
+/** @param {string} heading @param {[string | null, string | null, string][]} values */
+function listSkipped(heading, values) {
+  const rows = values.map(([table, row, why]) => (table === null ? ["", "", withDatabase(why)] : [visible(table), row ?? "(whole table)", withDatabase(why)]));
+  return rows.length > 0 ? [h("p", {}, heading), tableOf(["Table", "Row", "Reason"], rows)] : [];
 }
 
-/** Runs the undo. @param {number} index @returns {Promise<{title: string, content: any[]}>} its outcome */
-async function runUndo(index) {
+/** @param {number} index @param {boolean} isForced */
+const pathOf = (index, isForced) => `/db/undo?from=${index}${isForced ? "&force" : ""}`;
+
+/** Shows the result of the undo on a private copy, and asks. Throws if the undo would be refused. @param {number} index @returns {Promise<string | null>} the confirmed request's path */
+async function confirmUndo(index) {
+  /** @type {Preview} */
+  let preview = await json(`${pathOf(index, false)}&plan`);
+  if (!preview.plan) throw new Error("This node's version has no preview. Finish the upgrade, or use rqctl undo.");
+  const loss = preview.loses ? preview.results[0].error : undefined, path = pathOf(index, Boolean(loss));
+  if (loss) preview = await json(`${path}&plan`);
+  const { results: [done, skipped], plan = [], omitted = [] } = preview;
+  if (done.error) throw new Error(done.error);
+  const rows = plan.filter((t) => !t.virtual).map((t) => [visible(t.table), ...[t.restores, t.reverts, t.deletes].map((n) => count(n ?? 0))]);
+  const content = h("div.undo", {}, loss ? h("p.error", {}, `Warning: ${loss}`) : null,
+    rows.length > 0 ? tableOf(["Table", "Rows to restore", "Rows to revert", "Rows to delete"], rows) : null,
+    plan.length === 0 ? h("p", {}, "No row will be changed.") : null,
+    plan.some((t) => t.virtual) ? h("p", {}, "Virtual tables, such as full-text indexes, are reverted too, or listed below.") : null,
+    listSkipped("These will be skipped:", skipped?.values ?? []),
+    listOmitted("These changes will not be undone:", omitted),
+    omitted.some(({ name }) => /^DROP\s+TABLE/i.test(name ?? "")) ? h("p", {}, "To restore a dropped table, run ", h("code", {}, withDatabase(`rqctl undo ${index}`)), " instead.") : null,
+    h("p.quiet", {}, "The undo is one transaction. Rows that are changed again before it runs are skipped and listed, too."));
+  const buttons = [h("button", { value: "", autofocus: true }, "Cancel"), h("button.danger", { value: "yes" }, loss ? "Undo and lose these values" : "Undo")];
+  return await show(`Undo request ${index}${inDatabase()}?`, [content], buttons) === "yes" ? path : null;
+}
+
+/** Runs the undo. @param {number} index @param {string} path @returns {Promise<{title: string, content: any[]}>} its outcome */
+async function runUndo(index, path) {
   try {
-    const { results: [done, leftOut] = [], error, omitted = [], virtual_only: virtualOnly } = await json(`/db/undo?from=${index}`, { method: "POST", headers: { "Content-Type": FILE_TYPE, "Idempotency-Key": newKey() } });
+    const { results: [done, leftOut] = [], error, omitted = [], virtual_only: virtualOnly } = await json(path, { method: "POST", headers: { "Content-Type": FILE_TYPE, "Idempotency-Key": newKey() } });
     if (error || done.error) return { title: "Nothing was undone", content: [h("p.error", {}, error || done.error)] };
     const reverted = h("p", {}, virtualOnly ? "Changes of virtual tables reverted." : `${counted(done.rows_affected ?? 0, "row change")} reverted.`);
-    /** @type {[string | null, string | null, string][]} */
-    const values = leftOut?.values ?? [], rows = values.map(([table, row, why]) => (table === null ? ["", "", withDatabase(why)] : [visible(table), row ?? "(whole table)", withDatabase(why)]));
-    const skipped = rows.length > 0 ? [h("p", {}, "These were left out. You can resolve the conflicts and undo the request again."), tableOf(["Table", "Row", "Reason"], rows)] : [];
-    const isComplete = rows.length === 0 && omitted.every((/** @type {Omission} */ { kind }) => kind === "autoincrement");
+    const skipped = listSkipped("These were left out. You can resolve the conflicts and undo the request again.", leftOut?.values ?? []);
+    const isComplete = skipped.length === 0 && omitted.every((/** @type {Omission} */ { kind }) => kind === "autoincrement");
     const extent = done.rows_affected || virtualOnly ? "partly undone" : "not undone";
     return { title: `Request ${index} was ${isComplete ? "undone" : extent}${inDatabase()}`, content: [reverted, ...skipped, ...listOmitted("These changes were not undone:", omitted)] };
   } catch (error) {
@@ -113,9 +130,10 @@ export class Requests {
     const close = () => [h("button.primary", { autofocus: true }, "Close")];
     this.isUndoing = true;
     try {
-      if (!await confirmUndo(index)) return;
+      const path = await confirmUndo(index);
+      if (path === null) return;
       button.textContent = "Undoing …";
-      const { title, content } = await runUndo(index);
+      const { title, content } = await runUndo(index, path);
       button.textContent = "Undo …";
       this.onundone();
       await show(title, [h("div.undo", {}, content)], close());
