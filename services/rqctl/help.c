@@ -27,6 +27,14 @@ static void print_option(const char *name, const char *help) {
         text_put_entry(stdout, indented, help);
 }
 
+static void print_heading(const char *text) {
+        const char *last = strlen(text) >= 80 ? strstr(text, " and ") : NULL;
+        if (last != NULL)
+                (void) printf("\n%.*s\n%s:\n", (int) (last - text), text, last + 1);
+        else
+                (void) printf("\n%s:\n", text);
+}
+
 static void print_general_options(bool has_json, bool asks) {
         if (has_json)
                 text_put_entry(stdout, "  -j, --json", "print results, and errors on stderr, as JSON");
@@ -56,7 +64,7 @@ void help_print(void) {
                 if (is_repeated(i))
                         continue;
                 if (strcmp(option_list_tasks("Options for", i, heading), last_heading) != 0)
-                        (void) printf("\n%s:\n", heading);
+                        print_heading(heading);
                 memcpy(last_heading, heading, sizeof heading);
                 print_option(option_table[i].name, option_table[i].help);
         }
@@ -76,6 +84,7 @@ void help_print_task(const control_task *task) {
                 print_option("--database NAME", "use this database");
         print_general_options(task->no_json == NULL,
                               task->question != NULL || task->run == control_undo || task->run == control_recover ||
-                                      task->run == control_foreign_keys_on || task->run == control_install);
+                                      task->run == control_foreign_keys_on || task->run == control_install ||
+                                      task->run == control_database_restore);
         (void) puts("\nrqctl --help lists the connection options. See also man rqctl.");
 }

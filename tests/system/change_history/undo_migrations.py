@@ -257,6 +257,9 @@ def a_node_with_a_gap(c):
     db.write("CREATE TABLE t(a)")
     for node in nodes:
         wait_for("all have the table", 60, lambda node=node: b"values" in Database(c, node, "shop").ask("GET", "/db/query?level=none&q=SELECT+count(*)+FROM+t").body)
+    poor.stop()     # for a checkpoint
+    poor.start()
+    poor.wait_ready()
     index = db.write("INSERT INTO t VALUES('kept')", "CREATE INDEX i ON t(a)")
     dropped = db.write("DROP TABLE t")
     there, read = Database(c, poor, "shop"), "/db/query?q=SELECT+1&as_of=%d"
@@ -265,7 +268,6 @@ def a_node_with_a_gap(c):
     wait_for("its store is back", 60, lambda: there.ask("GET", read % dropped).status == 200)
     has_gap = b"incomplete" in there.ask("GET", read % index).body      # unless a checkpoint came first
     c.check(there.ask("GET", read % index + "&complete").status == (410 if has_gap else 200), "complete refuses an earlier state")
-    print("GAP", has_gap)
     options = ["--alternatives", "127.0.0.1:%d" % leader.http_port, *db.options]
     for run, words in ((rqsql, ["--as-of", str(index), "SELECT * FROM t"]), (rqctl, ["dump", "-", "--as-of", str(index)])):
         code, out, err = run(c, poor, *options, *words)
@@ -288,12 +290,12 @@ def a_second_question(c):
                          stdin=terminal, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=60)
     os.close(typed)
     os.close(terminal)
-    print(ran.stdout)
     parts = ran.stdout.split("[y/N]")
     c.check(ran.returncode == 0 and len(parts) == 3 and "its parent in p" in parts[1] and db.values("SELECT p FROM k") == [1], ran.stdout)
 
 
-TESTS = [a_node_with_a_gap, a_second_question, the_last_copy, refusals_are_previewed, a_preview_while_others_write, the_record_of_a_migration, all_tenants, a_node_without_the_history]
+TESTS = [a_node_with_a_gap, a_second_question, the_last_copy, refusals_are_previewed, a_preview_while_others_write, the_record_of_a_migration,
+         all_tenants, a_node_without_the_history]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
