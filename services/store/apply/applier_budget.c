@@ -5,13 +5,8 @@
  * enough in such a database, the write runs again alone, after the scan. Either way leads to the same outcome. */
 #include "apply/applier_parts.h"
 #include "core/marker.h"
-#include "disk/free_room.h"
 #include "disk/vfs.h"
 #include "sqlite/connection.h"
-
-/* What the budget doesn't count, or a limit that is large for the disk, can still exhaust the disk. So a write that has
- * taken TAKEN_BYTES fails as on a full disk once only LEFT_BYTES are free. */
-enum { TAKEN_BYTES = 64 * 1024 * 1024, LEFT_BYTES = FREE_ROOM_RESERVE_BYTES + FREE_ROOM_LOG_BYTES };
 
 static uint64_t limit_of(const applier *a, const record *rec) {
         return a->entry.level >= WRITE_BUDGET_LEVEL ? marker_size_limit(&rec->header) : 0;
@@ -58,7 +53,7 @@ void applier_borrow_room(applier *a, rq_bytes records, room_loan *loan) {
         room_loan_begin(loan, files_folder_fd(a->files));
         const bool is_limited = a->options.named && records.size >= RECORD_HEADER_BYTES &&
                                 record_header_decode(records.data, &first) >= 0 && marker_size_limit(&first) != 0;
-        vfs_leave_free(files_vfs(a->files), is_limited && loan->free_bytes > TAKEN_BYTES + LEFT_BYTES ? LEFT_BYTES : 0);
+        vfs_leave_free(files_vfs(a->files), is_limited ? room_loan_bytes_to_leave(loan) : 0);
 }
 
 void applier_return_room(applier *a, room_loan *loan, rq_err result) {

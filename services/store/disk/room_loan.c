@@ -43,6 +43,11 @@ void room_loan_end(room_loan *loan, bool has_failed) {
         (void) pthread_mutex_unlock(&mutex);
 }
 
+uint64_t room_loan_bytes_to_leave(const room_loan *loan) {
+        enum { OWN_BYTES = 64 * 1024 * 1024, LEFT_BYTES = FREE_ROOM_RESERVE_BYTES + FREE_ROOM_LOG_BYTES };
+        return loan->free_bytes > OWN_BYTES + LEFT_BYTES ? LEFT_BYTES : 0;
+}
+
 static void add(room_loans *all, uint64_t free_bytes, bool is_large) {
         all->free_bytes = free_bytes > all->free_bytes ? free_bytes : all->free_bytes;
         all->may_fill_disk |= is_large && free_bytes >= FREE_ROOM_RESERVE_BYTES;

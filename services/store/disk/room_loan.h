@@ -23,6 +23,10 @@ typedef struct room_loan {
 void room_loan_begin(room_loan *loan, int folder_fd);
 void room_loan_end(room_loan *loan, bool has_failed);
 
+/* The free space that a write must leave if its database has a size limit. Its budget doesn't count every file, and may
+ * exceed the disk. 0 if the disk was nearly full before, so that deletions still work there. */
+uint64_t room_loan_bytes_to_leave(const room_loan *loan);
+
 typedef struct room_loans {
         uint64_t free_bytes; /* before they began; 0: there are none */
         bool may_fill_disk;  /* one that began with ample free space has failed, or has been running for a while */

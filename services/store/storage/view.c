@@ -54,6 +54,7 @@ rq_err view_begin(view *v) { return vfs_view_begin(v->vfs); }
 void view_end(view *v) { vfs_view_end(v->vfs); }
 sqlite3 *view_connection(const view *v) { return v->db; }
 void view_set_clock(view *v, uint64_t clock_us) { vfs_set_clock(v->vfs, clock_us); }
+void view_leave_free(view *v, uint64_t bytes) { vfs_leave_free(v->vfs, bytes); }
 uint64_t view_bytes(const view *v) { return vfs_view_bytes(v->vfs); }
 
 rq_err view_failure(view *v) {

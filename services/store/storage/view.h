@@ -26,6 +26,7 @@ void view_set_clock(view *v, uint64_t clock_us);
  * (vfs_limit_views()). */
 rq_err view_failure(view *v);
 void view_forgive(view *v);
+void view_leave_free(view *v, uint64_t bytes); /* as vfs_leave_free() */
 uint64_t view_bytes(const view *v); /* what it has written */
 
 #endif

@@ -452,7 +452,9 @@ void open_transaction_execute(open_transaction *t, const Rq__Request *query, con
         view_forgive(t->view);
         room_loan loan;
         room_loan_begin(&loan, t->folder_fd);
+        view_leave_free(t->view, applier_size_limit(t->applier) != 0 ? room_loan_bytes_to_leave(&loan) : 0);
         run_step(t, query, t->seed);
+        view_leave_free(t->view, 0);
         room_loan_end(&loan, view_failure(t->view) == RQ_ENOSPC);
         t->suspect |= view_failure(t->view) < 0;
         t->spent_us += rq_clock_mono_us() - start_us;

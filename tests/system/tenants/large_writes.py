@@ -5,6 +5,7 @@ import base64
 import concurrent.futures
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -203,8 +204,24 @@ def a_full_disk_below_a_large_limit(c):
     c.check(not failures, "the neighbor's writes succeed: %s" % failures[:3])
 
 
+def a_full_disk_by_journals(c):
+    """The budget doesn't count deletions, but each one saves its pages for the savepoint."""
+    node, = c.on_small_disks(1)
+    ann, bob = made(node, "ann", size_limit=8 * MIB), made(node, "bob")
+    ann.execute("INSERT INTO t(v) SELECT zeroblob(50) FROM %s" % numbers(110000))
+    script = [sql for i in range(60) for sql in ("SAVEPOINT s%d" % i, "DELETE FROM t WHERE id %% 64 = %d" % i)] + ["RELEASE s0"]
+    for path in ("/db/tx", "/db/execute?timeout=60s"):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            large, problems = pool.submit(ann.ask, "POST", path, script), []
+            while not large.done():
+                problems += filter(None, [run(bob, "INSERT INTO t(v) VALUES(1)")])
+        c.check(re.search(b"free disk|rolled back", large.result().body), "%s fails: %s" % (path, large.result().body[-160:]))
+        c.check(not problems, "the neighbor's writes succeed during %s: %s" % (path, problems[:3]))
+
+
 TESTS = [every_kind_of_write_is_bounded, freed_temporary_space_does_not_count, a_database_far_above_its_limit_can_be_maintained,
-         all_nodes_count_the_same, the_log_names_the_user, a_full_disk_without_a_limit, a_full_disk_below_a_large_limit]
+         all_nodes_count_the_same, the_log_names_the_user, a_full_disk_without_a_limit, a_full_disk_below_a_large_limit,
+         a_full_disk_by_journals]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(), lambda test: mounts_missing() if "full_disk" in test.__name__ else None))

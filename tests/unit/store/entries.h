@@ -15,6 +15,7 @@
 #include <cmocka.h>
 
 #include "apply/applier.h"
+#include "core/marker.h"
 #include "log_entry.pb-c.h"
 #include "record.h"
 #include "scratch.h"
@@ -37,6 +38,7 @@ typedef struct bench {
         uint64_t clock_us;
         uint64_t step_budget;
         uint32_t feature_level; /* 0: the newest */
+        uint64_t size_limit;    /* as the router would give it; 0: none */
         rq_buf records; /* queued by entry() */
         size_t queued;
 } bench;
@@ -120,6 +122,7 @@ static inline void queue_kind(bench *b, uint8_t kind, uint8_t flags, rq_bytes bo
                 .step_budget = b->step_budget,
                 .database_id = { { 1 } },
         };
+        marker_put_settings(&header, false, b->size_limit);
         record_header_encode(header_bytes, &header, body);
         assert_int_equal(rq_buf_append(&b->records, header_bytes, sizeof header_bytes), RQ_OK);
         assert_int_equal(rq_buf_append_bytes(&b->records, body), RQ_OK);

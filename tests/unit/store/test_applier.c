@@ -261,6 +261,20 @@ static void test_the_step_budget_is_an_outcome(void **state) {
                 "{\"results\":[{\"columns\":[\"v\"],\"types\":[\"text\"],\"values\":[[\"1,2\"]]}]\n");
 }
 
+static void test_the_size_limit_bounds_a_write_from_its_level_on(void **state) {
+        bench *b = *state;
+        b->size_limit = 1024 * 1024;
+        b->feature_level = WRITE_BUDGET_LEVEL - 1;
+        entry(b, "CREATE TABLE t(v)", "INSERT INTO t VALUES(zeroblob(22000000))", "DELETE FROM t");
+        b->feature_level = WRITE_BUDGET_LEVEL;
+        entry(b, "INSERT INTO t VALUES(zeroblob(22000000))", "INSERT INTO t VALUES(2)");
+        assert_answers(b,
+                "{\"results\":[{},{\"last_insert_id\":1,\"rows_affected\":1},{\"rows_affected\":1}]\n"
+                "{\"results\":[{\"error\":\"the write stores or sorts more than 4 times the database's size limit "
+                "plus 16 MiB: split it into smaller requests, or raise the limit\"},"
+                "{\"last_insert_id\":1,\"rows_affected\":1}]\n");
+}
+
 /* Some thousand steps, each with a value of 1 MB. The entries of version 0.1 were counted without. */
 /* Full-text tables have statements of their own, whose steps count, too. How many those have taken
  * in their life differs between nodes. */
@@ -1005,6 +1019,7 @@ int main(void) {
                                                 teardown),
                 cmocka_unit_test_setup_teardown(test_ids_behind_the_largest_rowid, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_the_step_budget_is_an_outcome, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_the_size_limit_bounds_a_write_from_its_level_on, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_behind_the_budget_full_text_tables_work, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_full_text_steps_ignore_the_connections_history, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_the_budget_counts_large_values, setup, teardown),
