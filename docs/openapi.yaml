@@ -1959,7 +1959,7 @@ paths:
         - `plan` lists each table that the undo writes, with the number of rows that it `restores`, `reverts` and `deletes`, or with `"virtual":true`.
         - `loses` is present if the undo is refused because it may remove [the last copy of values](undo.md#migrations). It is `dropped_tables` if restoring the tables that these requests dropped would resolve that, and otherwise `values`.
 
-        A node before version 0.7 ignores `plan`, so check that the response has that field.
+        A node before version 0.7 ignores `plan`, or responds with 400, so check that the response has that field.
       security: [{basic: [query, past]}, {token: [query, past]}]
       parameters:
         - {$ref: '#/components/parameters/undo_from'}

@@ -52,24 +52,25 @@ static void warn_of_earlier_state(rq_bytes index) {
                        (const char *) index.data);
 }
 
-void moment_send(http_client *http, const http_request *request, http_answer *answer) {
+bool moment_send(http_client *http, const http_request *request, http_answer *answer) {
         RQ_CLEANUP(rq_buf_done) rq_buf path = {0};
         http_request complete = *request;
         if (rq_buf_printf(&path, "%.*s&complete", (int) request->path.size, (const char *) request->path.data) >= 0)
                 complete.path = rq_buf_bytes(&path);
         http_send(http, &complete, answer);
-        if (answer->status != 410)
-                return;
+        if (!moment_is_lacking(answer))
+                return true;
         http_answer_done(answer);
         http_send(http, request, answer);
+        return false;
 }
 
 static bool settle(session *s, bool accepts_earlier) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root = NULL;
-        moment_send(&s->http, &(http_request) { .method = "GET", .path = rq_bytes_text("db/query?q=SELECT+1") },
-                    &answer);
+        const http_request request = { .method = "GET", .path = rq_bytes_text("db/query?q=SELECT+1") };
+        const bool is_exact = moment_send(&s->http, &request, &answer);
         if (answer.status != 200) {
                 session_refused(s, &answer, false);
                 return false;
@@ -85,7 +86,7 @@ static bool settle(session *s, bool accepts_earlier) {
                 return true;
         /* A proxy may send the next request to a node that lacks this state. A fork always demands the exact one. */
         (void) snprintf(s->http.view, sizeof s->http.view, "as_of=%.*s%s", (int) index->text.size,
-                        (const char *) index->text.data, accepts_earlier && !is_incomplete(seen) ? "&complete" : "");
+                        (const char *) index->text.data, accepts_earlier && is_exact ? "&complete" : "");
         (void) fprintf(stderr, "The database as it was after request %.*s, at ", (int) index->text.size,
                        (const char *) index->text.data);
         text_put_shown(stderr, time->text, false);

@@ -12,9 +12,15 @@ bool moment_check(session *s, const char *option, const char *text);
 /* All requests of the session are for this moment from now on. False: it is invalid, which was reported. */
 bool moment_enter(session *s, const char *text);
 
-/* Sends a read of a past state to a node that has exactly that state. If none has, an earlier one is read. The path
- * must have a parameter. */
-void moment_send(http_client *http, const http_request *request, http_answer *answer);
+/* Whether a request with the parameter "complete" is worth repeating without it: no node has all of that history, or
+ * the node is older than 0.7, and refuses the parameter. */
+static inline bool moment_is_lacking(const http_answer *answer) {
+        return answer->status == 410 || answer->status == 400;
+}
+
+/* Sends a read of a past state to a node that has exactly that state. False: it was sent again, to accept an earlier
+ * one. The path must have a parameter. */
+bool moment_send(http_client *http, const http_request *request, http_answer *answer);
 
 /* Asks which state that is, says so, and stays with it: -10m would be another one with each statement. False: it was
  * said why there is none. */

@@ -74,7 +74,7 @@ bool summary_check_range(control *c) {
 static const json_value *ask(control *c, const char *from, http_answer *answer, answer_tree *tree) {
         http_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_bytes_text(CATCH_UP) }, answer);
         if (!undo_query_send(c, "GET", (undo_query) { .from = from, .to = c->to, .flag = "complete" }, answer) &&
-            answer->status == 410)
+            moment_is_lacking(answer))
                 (void) undo_query_send(c, "GET", (undo_query) { .from = from, .to = c->to }, answer);
         return undo_query_read(c, answer, tree);
 }
@@ -98,7 +98,7 @@ const json_value *summary_ask_for_job(fleet_job *job, undo_query query, http_ans
         }
         (void) job_get(job, rq_bytes_text(CATCH_UP), answer);
         job->error = (fleet_error) {0};
-        if (!job_get(job, rq_buf_bytes(&complete), answer) && answer->status == 410) {
+        if (!job_get(job, rq_buf_bytes(&complete), answer) && moment_is_lacking(answer)) {
                 job->error = (fleet_error) {0};
                 (void) job_get(job, rq_buf_bytes(&partial), answer);
         }
@@ -202,5 +202,5 @@ bool summary_check_tables(control *c, const json_value *root) {
                         return false;
                 }
         }
-        return true;
+        return true; /* NOLINT(clang-analyzer-unix.Malloc): RQ_CLEANUP frees the names */
 }

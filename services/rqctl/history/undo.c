@@ -108,12 +108,14 @@ static bool read_reply(undo *u, reply *r) {
 }
 
 /* False: the undo would be refused, which was reported. r->root NULL: there is no preview, which keeps no undo from
- * running. An older node ignores the parameter. */
+ * running. An older node ignores the parameter, or refuses it. */
 static bool ask_preview(undo *u, reply *r) {
         control *c = u->c;
         (void) undo_query_send(c, "GET", (undo_query) { .from = u->from, .to = u->to, .flag = "plan" }, &r->answer);
         const bool is_busy = r->answer.status == 429 || r->answer.status == 503 || r->answer.status == 504;
-        if (!is_busy && !read_reply(u, r))
+        const bool is_unknown = r->answer.status == 400 && r->answer.body.size > 0 &&
+                                memmem(r->answer.body.data, r->answer.body.size, "'plan'", strlen("'plan'")) != NULL;
+        if (!is_busy && !is_unknown && !read_reply(u, r))
                 return false;
         if (json_member(r->root, "plan") != NULL)
                 return true;

@@ -30,7 +30,7 @@ static char *ask_one(control *c, unsigned long long index, const char *sql, unsi
                              : rq_buf_append_text(&path, "db/query?q=");
         if (r < 0 || rq_url_escape(&path, rq_bytes_text(sql)) < 0)
                 return NULL;
-        moment_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_buf_bytes(&path) }, &answer);
+        (void) moment_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_buf_bytes(&path) }, &answer);
         if (answer.status != 200) {
                 session_error(&c->s, "cannot check for dropped tables (this requires the permission past):");
                 session_refused(&c->s, &answer, false);
@@ -213,9 +213,9 @@ static bool load(control *c, const dropped_table *tables, size_t count) {
                         r = rq_buf_append_text(&path, ",");
         }
         if (r >= 0)
-                moment_send(&c->s.http,
-                            &(http_request) { .method = "GET", .path = rq_buf_bytes(&path), .download = file,
-                                              .endless = true }, &saved);
+                (void) moment_send(&c->s.http,
+                                   &(http_request) { .method = "GET", .path = rq_buf_bytes(&path), .download = file,
+                                                     .endless = true }, &saved);
         for (size_t i = 0; i < count && saved.status == 200; i++)
                 if (!is_still_last_state(c, &tables[i], saved.index) ||
                     !is_still_last_state(c, &tables[i], put_counter(c, &tables[i], file)))

@@ -125,7 +125,8 @@ static void note_removal(lineage *l, const track *t, const column *c, event now)
                 return;
         *r = (removal) { .earlier = l->removals, .track = t, .column = c != NULL ? c->name : NULL, .at = now,
                          .table = t->former_name != NULL && t->renamed.index == now.index ? t->former_name : t->name,
-                         .written_at = t->last_write < now.index ? t->last_write : t->previous_write };
+                         .written_at = t->last_write < now.index ? t->last_write : t->previous_write,
+                         .was_described = t->is_described };
         l->removals = r;
 }
 

@@ -73,6 +73,7 @@ typedef struct lineage_removal {
         uint64_t index;
         uint64_t written_at;            /* the last entry before it that is known to have changed the table, or 0 */
         bool in_patch;
+        bool keeps_columns;             /* it is a rebuild, and is known to have kept them all */
 } lineage_removal;
 bool lineage_next_removal(const lineage *l, lineage_removal *result);
 

@@ -62,6 +62,7 @@ typedef struct removal {
         const char *table, *column; /* their names when the request began. The latter may be NULL */
         event at;
         uint64_t written_at;        /* the last entry before it that changed the table's rows, or 0 */
+        bool was_described;         /* all of the table's columns were known */
 } removal;
 
 struct lineage_version {

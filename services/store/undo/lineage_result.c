@@ -224,6 +224,13 @@ static bool is_restored(const removal *r) {
         return false;
 }
 
+static bool keeps_columns(const removal *r) {
+        const column *c = r->track->columns;
+        while (c != NULL && !c->vanished)
+                c = c->next;
+        return c == NULL && r->column == NULL && r->track->table != NULL && r->was_described;
+}
+
 bool lineage_next_removal(const lineage *l, lineage_removal *result) {
         const removal *r = result->removal != NULL ? result->removal->earlier : l->removals;
         while (r != NULL && is_restored(r))
@@ -232,7 +239,7 @@ bool lineage_next_removal(const lineage *l, lineage_removal *result) {
                 return false;
         *result = (lineage_removal) { .removal = r, .name = r->table, .column = r->column, .index = r->at.index,
                                       .successor = r->track->table, .written_at = r->written_at,
-                                      .in_patch = r->at.in_patch };
+                                      .in_patch = r->at.in_patch, .keeps_columns = keeps_columns(r) };
         return true;
 }
 

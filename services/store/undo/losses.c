@@ -290,7 +290,7 @@ static contents read_removed(losses *l, const lineage_removal *r, const source *
                 found = CONTENTS_UNKNOWN;
         (void) sqlite3_close(db);
         (void) past_db_close(state);
-        return found;
+        return r->keeps_columns ? CONTENTS_NONE : found;
 }
 
 static source source_of(const lineage_removal *r) {
