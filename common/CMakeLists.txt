@@ -33,7 +33,7 @@ target_link_libraries(rq_ipc PUBLIC rq_base rq_loop PRIVATE rq_log)
 add_library(rq_dealer STATIC ipc/ipc_dealer.c)
 target_link_libraries(rq_dealer PUBLIC rq_ipc PRIVATE rq_log PkgConfig::ZMQ Threads::Threads)
 
-add_library(rq_config STATIC config/catalog.c config/config.c config/flag_read.c config/line.c config/print.c config/rules.c config/sources.c)
+add_library(rq_config STATIC config/catalog.c config/config.c config/flag_read.c config/last_run.c config/line.c config/print.c config/rules.c config/sources.c)
 target_link_libraries(rq_config PUBLIC rq_base PRIVATE rq_sqlite)
 
 add_library(rq_database STATIC database/function_table.c database/integrity.c database/mirror_protocol.c database/page_hash.c

@@ -17,7 +17,7 @@ target_include_directories(rq_error_code PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_error_code PUBLIC rq_base)
 
 add_library(rq_proto STATIC record.c request.c result.c compat_0_3.c digest_entry.c id_floor.c kept_answer.c left_out.c load_chunk.c outcome_marks.c session_notes.c arena.c ${generated_sources})
-target_sources(rq_proto PRIVATE catalog.c catalog_entries.c catalog_events.c catalog_format.c catalog_names.c database_record.c mark_table.c size_limit.c rights.c)
+target_sources(rq_proto PRIVATE catalog.c catalog_entries.c catalog_events.c catalog_format.c catalog_names.c database_record.c index_jump.c mark_table.c size_limit.c rights.c)
 target_sources(rq_proto PRIVATE access.c access_archive.c access_catalog.c access_delta.c access_draft.c access_operations.c access_own.c access_record.c access_text.c)
 target_include_directories(rq_proto PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(rq_proto PUBLIC rq_base rq_error_code PkgConfig::PROTOBUF_C)

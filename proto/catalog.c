@@ -130,6 +130,8 @@ rq_err catalog_advance(database_catalog *c, const record_header *header, bool *r
         size_t kept = 0;
         if (record_clock_set_from_us(header) != 0)
                 set_clock(c, header, record_clock_set_from_us(header));
+        if (header->skipped != 0)
+                (void) index_gaps_add(&c->gaps, (index_gap) { record_previous_index(header), header->index });
         *ret_changed = c->due_us != 0 && header->clock_us >= c->due_us;
         if (!*ret_changed)
                 return RQ_OK;
@@ -485,7 +487,7 @@ static rq_err dispatch(const change *ch) {
         database_catalog *c = ch->catalog;
         const Rq__CatalogChange *asked = ch->asked;
         const size_t count = c->count;
-        if (record_clock_set_from_us(ch->header) != 0) /* catalog_advance() has done it */
+        if (record_clock_set_from_us(ch->header) != 0 || ch->header->skipped != 0) /* catalog_advance() has done it */
                 return RQ_OK;
         if (access_rights_are_stale(access_catalog_content(c->access),
                                     rq_bytes_of(asked->principal.data, asked->principal.len))) {

@@ -9,6 +9,7 @@
 #include "catalog.pb-c.h"
 #include "database_record.h"
 #include "error_code.h"
+#include "index_jump.h"
 
 #define DEFAULT_DATABASE_NAME "default"
 
@@ -54,6 +55,7 @@ typedef struct database_catalog {
         catalog_receipt *receipts; /* in log order */
         size_t receipt_count;
         rq_buf events;             /* catalog_events.h */
+        index_gaps gaps;
         steady_clock clock;
         uint64_t clock_reset_term; /* as in Catalog */
         uint64_t purged_index;     /* likewise */

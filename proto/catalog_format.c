@@ -82,6 +82,12 @@ rq_err catalog_pack(const database_catalog *c, const char *name, rq_buf *out) {
         head.term = c->term;
         head.default_switches = c->default_switches;
         head.purged_index = c->purged_index;
+        uint64_t gaps[2 * INDEX_GAPS_MAX];
+        for (size_t i = 0; i < c->gaps.count; i++) {
+                gaps[head.n_gaps++] = c->gaps.v[i].before;
+                gaps[head.n_gaps++] = c->gaps.v[i].after;
+        }
+        head.gaps = gaps;
         rq_err r = append_message(&head.base, out);
         if (name != NULL) {
                 catalog_entry *e = catalog_find_live(c, name);
@@ -174,6 +180,9 @@ static rq_err unpack(rq_bytes bytes, bool with_access, database_catalog *ret_cat
         rq_err r = c.receipts != NULL ? catalog_reserve(&c, m->n_databases) : RQ_ENOMEM;
         if (r >= 0 && !steady_clock_decode(rq_bytes_of(m->clock.data, m->clock.len), &c.clock))
                 r = RQ_ECORRUPT;
+        for (size_t i = 0; i < m->n_gaps && r >= 0; i += 2)
+                if (i + 1 == m->n_gaps || !index_gaps_add(&c.gaps, (index_gap) { m->gaps[i], m->gaps[i + 1] }))
+                        r = RQ_ECORRUPT;
         for (size_t i = 0; i < m->n_receipts && r >= 0; i++) {
                 const Rq__CatalogReceipt *receipt = m->receipts[i];
                 c.receipts[i] = (catalog_receipt) { receipt->request, receipt->number, receipt->clock_us };

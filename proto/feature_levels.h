@@ -31,6 +31,7 @@ enum {
         WRITE_BUDGET_LEVEL     = 8, /* a database's size limit also bounds a single write */
         REPAIR_LEVEL           = 8, /* a store repairs one database from any other member's store */
         MOVE_LEVEL             = 8, /* one database's users can be added from an archive, and restored users keep ids */
+        INDEX_JUMP_LEVEL       = 8, /* a record can skip indexes (index_jump.h) */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */

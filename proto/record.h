@@ -3,7 +3,7 @@
  * know a kind can tell whether it may pass it (hazard 30).
  *
  *   0  u32 magic "rqR1"        4  u32 body_bytes
- *   8  u16 format version     10  u8 kind   11 u8 flags (bit 0: critical)
+ *   8  u16 format version     10  u8 kind   11 u8 flags (bit 0: critical, bit 1: jump)
  *  12  u32 feature level: the lowest that understands this record
  *  16  u64 index              24  u64 term
  *  32  u64 clock_us           40  u64 seed
@@ -18,7 +18,10 @@
  * The feature level says which build can read the record, and by which rules it is applied: see record_kind_info.
  * A level that some member lacks would stop that member.
  *
- * A record that sets the entry clock has the previous clock in place of the chunk group. */
+ * A record that sets the entry clock has the previous clock in place of the chunk group.
+ *
+ * A jump (index_jump.h) has the number of indexes that it skips in place of the step budget. Those indexes precede its
+ * own, and belong to it: it is the entry that is found at any of them. */
 #ifndef RQ_PROTO_RECORD_H
 #define RQ_PROTO_RECORD_H
 
@@ -36,6 +39,7 @@ enum {
         RECORD_HEADER_BYTES  = 104,
         RECORD_BODY_BYTES_MAX = 64 * 1024 * 1024 + 64 * 1024, /* a body of 64 MiB and its frame */
         RECORD_CRITICAL      = 1, /* flag: who doesn't know the kind must stop */
+        RECORD_JUMP          = 2, /* flag, only in the encoding: record_header.skipped is not 0 */
 };
 
 /* Numbers are never reused. */
@@ -60,6 +64,7 @@ typedef struct record_header {
         uint8_t kind, flags;
         uint32_t feature_level;
         uint64_t index, term;
+        uint64_t skipped;  /* unused indexes between the previous record and this one */
         uint64_t clock_us; /* max(last + 1, wall), except after a recovery, and where a record sets the clock */
         uint64_t seed;     /* of random() in this entry */
         uint64_t step_budget;
@@ -92,6 +97,8 @@ static inline uint64_t record_clock_set_from_us(const record_header *h) {
         return h->kind == RECORD_CATALOG && h->feature_level >= CLOCK_LEVEL ? h->chunk_group : 0;
 }
 
+static inline uint64_t record_previous_index(const record_header *h) { return h->index - 1 - h->skipped; }
+
 /* Of an encoded record that has been checked before, without decoding it again. */
 static inline record_kind record_peek_kind(const uint8_t *record) { return (record_kind) record[10]; }
 static inline size_t record_peek_bytes(const uint8_t *record) {
@@ -101,12 +108,18 @@ static inline uint64_t record_peek_index(const uint8_t *record) { return rq_get_
 static inline uint64_t record_peek_term(const uint8_t *record) { return rq_get_u64(record + 24); }
 static inline uint64_t record_peek_seed(const uint8_t *record) { return rq_get_u64(record + 40); }
 static inline uint64_t record_peek_clock_us(const uint8_t *record) { return rq_get_u64(record + 32); }
+static inline uint64_t record_peek_previous_index(const uint8_t *record) {
+        return record_peek_index(record) - 1 - ((record[11] & RECORD_JUMP) != 0 ? rq_get_u64(record + 48) : 0);
+}
+
+/* The last one of such records; NULL if there are none. */
+const uint8_t *records_last(rq_bytes records);
 
 /* Fills header->body_bytes and body_crc from body and writes the header. */
 void record_header_encode(uint8_t out[static RECORD_HEADER_BYTES], record_header *header, rq_bytes body);
 
-/* Errors: RQ_ECORRUPT (magic or checksum), RQ_EVERSION (format version, or a
- * flag bit other than bit 0), RQ_ETOOBIG. */
+/* Errors: RQ_ECORRUPT (magic or checksum), RQ_EVERSION (format version, or an
+ * unknown flag), RQ_ETOOBIG. */
 rq_err record_header_decode(const uint8_t in[static RECORD_HEADER_BYTES], record_header *ret_header);
 
 /* The record at the start of bytes, body checked. Borrowed from bytes.

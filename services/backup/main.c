@@ -1,8 +1,10 @@
 /* rq-backup: backups of the node's database in an object store. Beside it, the commands of rqd that concern them. */
 #include <string.h>
 
+#include "backup_log.h"
 #include "log/log.h"
 #include "restore/command.h"
+#include "restore/log_command.h"
 #include "service.h"
 #include "upload/look_command.h"
 #include "upload/now_command.h"
@@ -24,6 +26,8 @@ int main(int argc, char **argv) {
                 return now_command(argc - 1, argv + 1);
         if (argc > 1 && restore_is_command(argv[1]))
                 return restore_command(argc, argv);
+        if (argc > 1 && strcmp(argv[1], BACKUP_LOG_COMMAND) == 0)
+                return log_command(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "look") == 0)
                 return look_command(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "is-configured") == 0)

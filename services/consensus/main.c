@@ -6,6 +6,7 @@
 #include "base/cleanup.h"
 #include "commands/recover.h"
 #include "commands/restore.h"
+#include "commands/verify_log.h"
 #include "log/log.h"
 #include "membership/join_check.h"
 #include "membership/recovery.h"
@@ -153,6 +154,8 @@ int main(int argc, char **argv) {
                 return recovery_main(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "restore") == 0)
                 return restored_main(argc - 1, argv + 1);
+        if (argc > 1 && strcmp(argv[1], "verify-log") == 0)
+                return verify_log_main(argc - 1, argv + 1);
         static const rq_service_def def = {
                 .name = "rq-consensus", .folder = "consensus",
                 .start = start, .check = check, .reload = reload, .next = next, .shutdown = shutdown_service,

@@ -9,7 +9,7 @@
 
 #include "base/cleanup.h"
 #include "config/admin_files.h"
-#include "config/config.h"
+#include "config/last_run.h"
 #include "io/checks.h"
 #include "io/print.h"
 #include "log/log.h"
@@ -64,14 +64,14 @@ static void print_help(void) {
                       "\n"
                       "Checks a node's configuration, directories, disk, clock, limits, ports and\n"
                       "certificates, and the other members of its cluster. On a stopped node, it also\n"
-                      "verifies the page checksums of all databases. Changes nothing.\n"
+                      "verifies the log and the page checksums of all databases. Changes nothing.\n"
                       "\n"
                       "Takes the same flags, configuration file and environment as the node (rqd\n"
                       "--help). Without any, it checks the packaged node: /etc/rq/rq.conf, /run/rq and\n"
                       "/var/lib/rq.\n"
                       "\n"
                       "  --json              print the results as JSON\n"
-                      "  --quick             skip the disk benchmark and the page checksums\n"
+                      "  --quick             skip the disk benchmark, the log and the page checksums\n"
                       "  --credentials FILE  name:password of a user with the \"status\" permission,\n"
                       "                      for nodes that use -auth\n"
                       "  --ca-cert FILE      CA of the nodes' HTTPS certificates, used with\n"
@@ -171,6 +171,8 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
         check_folders(f, config);
         check_disk(f, config, w->quick);
         check_host(f, config);
+        if (!w->quick)
+                check_log(f, config);
         if (rq_config_bool(config, "witness")) {
                 explicit_bzero(user.name_password, sizeof user.name_password);
                 check_as_witness(f, config, &user);
@@ -194,39 +196,13 @@ static void check_all(findings *f, const rq_config *config, char *const *argv, c
         explicit_bzero(user.name_password, sizeof user.name_password);
 }
 
-/* Without -config: what the node was run with last (rqd writes it down), under what is said here and in the
- * environment. A file of somebody else is none of the node's. */
-static rq_err add_own_config(int argc, char ***argv_place, rq_config **config, rq_config_action *action,
-                             rq_buf *problem) {
-        static char config_flag[] = "-config", file[PATH_MAX];
-        static char **words; /* Never freed. Static, so that LeakSanitizer finds it at exit. */
-        char **argv = *argv_place;
-        struct stat folder, st;
-        if (rq_config_is_set(*config, "config") ||
-            (size_t) snprintf(file, sizeof file, "%s/rqd.conf", rq_config_run_dir(*config)) >= sizeof file ||
-            lstat(file, &st) < 0 || !S_ISREG(st.st_mode) || stat(rq_config_run_dir(*config), &folder) < 0 ||
-            st.st_uid != folder.st_uid || access(file, R_OK) < 0)
-                return RQ_OK;
-        words = calloc((size_t) argc + 3, sizeof *words);
-        if (words == NULL)
-                return RQ_ENOMEM;
-        words[0] = argv[0];
-        words[1] = config_flag;
-        words[2] = file;
-        memcpy(words + 3, argv + 1, ((size_t) argc - 1) * sizeof *words);
-        *argv_place = words;
-        *config = rq_config_free(*config);
-        return rq_config_load("rqd doctor", argc + 2, words, config, action, problem);
-}
-
 /* Returns false if there is nothing more to do: an action was printed, or the
  * configuration isn't valid, which is a finding. */
 static bool configure(int argc, char ***argv_place, findings *f, rq_config **ret_config, bool *ret_done) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         rq_config_action action = RQ_CONFIG_RUN;
-        static char config_flag[] = "-config", run_flag[] = "-run-dir", run_dir[] = "/run/rq",
-                    data_dir[] = "/var/lib/rq";
-        static char file[] = "/etc/rq/rq.conf";
+        static char config_flag[] = "-config", run_flag[] = "-run-dir", run_dir[] = RQ_PACKAGED_RUN_DIR,
+                    data_dir[] = RQ_PACKAGED_DATA_DIR, file[] = RQ_PACKAGED_CONFIG;
         static char *as_packaged[] = {
                 run_dir, config_flag, file, run_flag, run_dir, data_dir, NULL
         }; /* what the units say; the first is nobody's */
@@ -236,9 +212,7 @@ static bool configure(int argc, char ***argv_place, findings *f, rq_config **ret
                 argc = sizeof as_packaged / sizeof as_packaged[0] - 1;
                 *argv_place = as_packaged;
         }
-        rq_err r = rq_config_load("rqd doctor", argc, *argv_place, ret_config, &action, &problem);
-        if (r == RQ_OK && action == RQ_CONFIG_RUN)
-                r = add_own_config(argc, argv_place, ret_config, &action, &problem);
+        rq_err r = rq_config_load_last_run("rqd doctor", argc, argv_place, ret_config, &action, &problem);
         *ret_done = r == RQ_OK && action == RQ_CONFIG_DONE;
         if (r == RQ_OK)
                 return !*ret_done;

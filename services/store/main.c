@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "commands/page_commands.h"
+#include "commands/position_command.h"
 #include "service.h"
+#include "stopped_store.h"
 #include "transfer/restored.h"
 
 int main(int argc, char **argv) {
@@ -12,6 +14,8 @@ int main(int argc, char **argv) {
                 return restored_settings_main(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "verify-pages") == 0)
                 return verify_pages_main(argc - 1, argv + 1);
+        if (argc > 1 && strcmp(argv[1], STOPPED_STORE_COMMAND) == 0)
+                return position_main(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "accept-damage") == 0)
                 return accept_damage_main(argc - 1, argv + 1);
         return rq_service_main(argc, argv, &store_service);

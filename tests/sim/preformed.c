@@ -19,8 +19,7 @@ static void write_first_entry(const world *w, const log_io *io, const identity *
                 .configurations = &(log_configurations) {0}, .segment_bytes = w->tuning.segment_bytes,
                 .no_thread = true,
         };
-        const log_write write = { .first_index = 1, .last_index = 1, .last_term = FOUNDING_TERM,
-                                  .last_clock_us = record_peek_clock_us(record.data), .records = record };
+        const log_write write = { .first_index = 1, .last_index = 1, .records = record };
         RQ_CLEANUP(log_place_close) log_place place = { .fd = -1 };
         rq_assert(hardstate_create(io, DISK_DIRECTORY_FD, &self->disk_uuid,
                                    &(hardstate) { .term = FOUNDING_TERM }) >= 0);

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
-#include "chain/segment_file.h"
 #include "objects/sealed.h"
 #include "record.h"
 #include "time/log_order.h"
@@ -86,11 +85,14 @@ static rq_err on_file_piece(void *arg, rq_bytes piece) {
                        ? RQ_ETOOBIG : rq_buf_append_bytes(file, piece);
 }
 
-static bool belongs(const segment_facts *facts, const chain_name *name, const chain_position *at) {
+static bool matches_name(const segment_facts *facts, const chain_name *name) {
         char cluster[RQ_UUID_TEXT_BYTES];
         return facts->first_index == name->first && facts->last_index == name->last &&
-               strncmp(rq_uuid_text(&facts->cluster_id, cluster), name->chain, RQ_UUID_TEXT_BYTES - 1) == 0 &&
-               rq_uuid_equal(&facts->database_id, &at->database_id) &&
+               chain_id_is_of(name->chain, rq_uuid_text(&facts->cluster_id, cluster));
+}
+
+static bool continues(const segment_facts *facts, const chain_position *at) {
+        return rq_uuid_equal(&facts->database_id, &at->database_id) &&
                (facts->first_index != at->index + 1 || facts->previous_term == at->term);
 }
 
@@ -106,10 +108,9 @@ static bool skip_known(rq_buf *records, const chain_position *at) {
         return true;
 }
 
-rq_err chain_read_segment(const chain_source *source, const chain_name *name, const chain_position *at,
-                          rq_buf *records, rq_buf *cause, rq_buf *problem) {
+rq_err chain_fetch_segment(const chain_source *source, const chain_name *name, segment_facts *ret_facts,
+                           rq_buf *records, rq_buf *cause, rq_buf *problem) {
         RQ_CLEANUP(rq_buf_done) rq_buf key = {0}, file = {0};
-        segment_facts facts;
         object_meta meta;
         const char *why = NULL;
         rq_err r = chain_segment_key(source->key, name, &key);
@@ -118,14 +119,22 @@ rq_err chain_read_segment(const chain_source *source, const chain_name *name, co
                 r = sealed_get(source->store, source->key_file, (const char *) key.data, &meta, on_file_piece, &file,
                                cause, problem);
         if (r >= 0)
-                r = segment_file_decode(rq_buf_bytes(&file), &facts, records, &why);
-        if (r >= 0) {
-                why = !belongs(&facts, name, at) ? "the segment does not match its name"
-                      : !skip_known(records, at) ? "it belongs to another cluster's log"
-                                                 : NULL;
-                r = why != NULL ? RQ_ECORRUPT : RQ_OK;
+                r = segment_file_decode(rq_buf_bytes(&file), ret_facts, records, &why);
+        if (r >= 0 && !matches_name(ret_facts, name)) {
+                why = "the segment does not match its name";
+                r = RQ_ECORRUPT;
         }
         if (r < 0 && why != NULL)
                 (void) rq_buf_printf(cause, "%s", why);
         return r;
+}
+
+rq_err chain_read_segment(const chain_source *source, const chain_name *name, const chain_position *at,
+                          rq_buf *records, rq_buf *cause, rq_buf *problem) {
+        segment_facts facts;
+        const rq_err r = chain_fetch_segment(source, name, &facts, records, cause, problem);
+        if (r < 0 || (continues(&facts, at) && skip_known(records, at)))
+                return r;
+        (void) rq_buf_printf(cause, "it belongs to another cluster's log");
+        return RQ_ECORRUPT;
 }

@@ -3,6 +3,7 @@
 #define RQ_BACKUP_CHAIN_READ_H
 
 #include "chain/chain_names.h"
+#include "chain/segment_file.h"
 #include "objects/object_store.h"
 
 typedef struct chain_source {
@@ -33,9 +34,12 @@ rq_err chain_list_bases(const chain_source *source, rq_buf *names, rq_buf *probl
 rq_err chain_list_segments(const chain_source *source, const char *chain, uint64_t index, rq_buf *names,
                            rq_buf *problem);
 
-/* Fetches and verifies a segment that begins at or before the entry after `at`, and replaces `records` by its records
- * from that entry on. A fault of the content is appended to `cause`, and the store's message to `problem`.
- * Errors: those of sealed_get() and segment_file_decode(). */
+/* Fetches and verifies a segment, and replaces `records` by its records. A fault of the content is appended to `cause`,
+ * and the store's message to `problem`. Errors: those of sealed_get() and segment_file_decode(). */
+rq_err chain_fetch_segment(const chain_source *source, const chain_name *name, segment_facts *ret_facts,
+                           rq_buf *records, rq_buf *cause, rq_buf *problem);
+
+/* The same for one that begins at or before the entry after `at`. Only its records from that entry on are returned. */
 rq_err chain_read_segment(const chain_source *source, const chain_name *name, const chain_position *at,
                           rq_buf *records, rq_buf *cause, rq_buf *problem);
 

@@ -20,10 +20,10 @@ static rq_err look_at(rq_bytes records, segment_facts *facts) {
                 if (r < 0)
                         return r == RQ_EAGAIN ? RQ_EINVAL : r;
                 if (index == 0) {
-                        facts->first_index = header.index;
+                        facts->first_index = record_previous_index(&header) + 1;
                         facts->first_clock_us = header.clock_us;
                         facts->database_id = header.database_id;
-                } else if (header.index != index + 1) {
+                } else if (record_previous_index(&header) != index) {
                         return RQ_EINVAL;
                 }
                 if (header.index == 0 || header.term < term || !rq_uuid_equal(&header.database_id, &facts->database_id))

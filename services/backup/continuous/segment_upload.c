@@ -149,9 +149,9 @@ rq_err segment_upload_add(segment_upload *s, uint64_t first_index, rq_bytes reco
         for (size_t at = 0; at < records.size; at += record_peek_bytes(records.data + at)) {
                 if (records.size - at < RECORD_HEADER_BYTES ||
                     records.size - at < record_peek_bytes(records.data + at) ||
-                    record_peek_index(records.data + at) != index + 1)
+                    record_peek_previous_index(records.data + at) != index)
                         return RQ_EPROTO;
-                index++;
+                index = record_peek_index(records.data + at);
         }
         if (records.size == 0 || first_index != s->index + 1)
                 return RQ_EPROTO;

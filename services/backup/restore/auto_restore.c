@@ -41,6 +41,7 @@ typedef enum step {
         ASKING,      /* the store was asked that */
         LISTING,     /* the store was asked for its catalog */
         FETCHING,
+        JUMPING,     /* past the log indexes of the cluster that made the backup */
         PURGING,     /* a staged database of an earlier attempt */
         CREATING,
         PUBLISHING,
@@ -60,6 +61,7 @@ static const char *const step_names[] = {
         [LOADING] = "loading", [LISTING] = "waiting", [PURGING] = "loading", [CREATING] = "loading",
         [PUBLISHING] = "loading", [SWITCHING] = "loading", [LIMITING] = "loading", [GRANTING] = "loading",
         [GIVING_UP] = "loading", [SETTLING] = "deciding", [DECIDED] = "decided", [CONFIGURING] = "loading",
+        [JUMPING] = "loading",
 };
 
 struct auto_restore {
@@ -79,6 +81,7 @@ struct auto_restore {
         size_t restored_count;     /* of live named databases, as the catalog said last */
         char key[NAME_MAX + 1];    /* of the object that it is; for people */
         load_sender sender;
+        bool has_jumped;           /* as the catalog said last */
         bool looked;               /* the database was new when we came */
         bool loaded, starts_empty; /* our doing, */
         bool settled;              /* and it is written down */
@@ -319,6 +322,21 @@ static void load_next(auto_restore *a) {
                 restore_access(a);
 }
 
+static void jump(auto_restore *a) {
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        change.operation = RQ__CATALOG_CHANGE__OPERATION__JUMP;
+        a->step = JUMPING;
+        if (node_requests_change(a->node, &change) < 0)
+                look_later(a, PAUSE_MIN_MS);
+}
+
+static void on_jumped(auto_restore *a, const node_answer *answer) {
+        if (answer->outcome != NODE_ANSWERED || answer->error != ERROR_NONE)
+                rq_log_warning("Automatic restore: the cluster may reuse the log indexes of the old one, so make all "
+                               "consumers of change streams reread their tables: %s", answer->text);
+        load_next(a);
+}
+
 static void on_created(auto_restore *a, const Rq__CatalogEntry *entry) {
         a->number = entry->number;
         if (entry->state != RQ__CATALOG_ENTRY__STATE__LIVE)
@@ -424,6 +442,8 @@ static void on_new_cluster(auto_restore *a) {
                 look_later(a, LOOK_MS);
         else if (a->loaded || a->starts_empty)
                 settle(a);
+        else if (a->fd >= 0 && !a->has_jumped)
+                jump(a);
         else if (a->fd >= 0)
                 load_next(a);
         else
@@ -436,6 +456,7 @@ static void on_listed(auto_restore *a, const node_answer *answer) {
                 look_later(a, LOOK_MS);
                 return;
         }
+        a->has_jumped = catalog.gaps.count > 0;
         a->restored_count = 0;
         for (size_t i = 0; i < catalog.count; i++)
                 a->restored_count += catalog.entries[i].state == DATABASE_LIVE;
@@ -472,6 +493,7 @@ static void on_answer(void *arg, const node_answer *answer) {
         case PUBLISHING:
         case CONFIGURING:
         case LIMITING: on_catalog_changed(a, answer); return;
+        case JUMPING: on_jumped(a, answer); return;
         case GRANTING: on_access_restored(a, answer); return;
         case SWITCHING: on_switched(a, answer); return;
         case CLEARING: on_cleared(a, answer); return;
@@ -509,6 +531,7 @@ static void on_timer(void *arg) {
                 return;
         case ASKING:
         case LISTING:
+        case JUMPING:
         case PURGING:
         case CREATING:
         case PUBLISHING:

@@ -42,7 +42,7 @@ static void writing_done(writing *w) {
 static rq_err write_record(writing *w, record_kind kind, rq_bytes body) {
         uint8_t head[RECORD_HEADER_BYTES];
         w->header.kind = (uint8_t) kind;
-        w->header.index++;
+        w->header.index += w->header.skipped + 1;
         w->header.clock_us++;
         record_header_encode(head, &w->header, body);
         const rq_err r = told_write(&w->told, rq_bytes_of(head, sizeof head));
@@ -130,11 +130,24 @@ static rq_err write_access(writing *w) {
         return write_record(w, RECORD_CATALOG, rq_bytes_of(body, rq__catalog_change__pack(&access.change, body)));
 }
 
+/* The jump precedes the loads, so that no position of the old cluster falls among them. */
+static rq_err write_jump(writing *w) {
+        const rq_uuid random = rq_uuid_random();
+        rq_err r = write_record(w, RECORD_NOOP, (rq_bytes) {0});
+        w->header.skipped = index_jump_skipped(w->header.index, w->header.clock_us, rq_get_u64(random.bytes));
+        if (r >= 0)
+                r = write_record(w, RECORD_CATALOG, index_jump_body());
+        w->header.skipped = 0;
+        return r;
+}
+
 static rq_err write_log(writing *w) {
         uint8_t head[HEAD_BYTES] = {0}, end[END_BYTES] = {0};
         memcpy(head, w->header.database_id.bytes, RQ_UUID_BYTES);
         /* Behind nothing: index, term and clock are 0. */
         rq_err r = told_write(&w->told, rq_bytes_of(head, sizeof head));
+        if (r >= 0)
+                r = write_jump(w);
         if (r >= 0)
                 r = write_default(w, &w->all.databases[0]);
         for (size_t i = 1; i < w->all.count && r >= 0; i++)

@@ -24,7 +24,8 @@ static const feature plain        = { BASE_LEVEL,             "this can be done"
                      databases    = { DATABASES_LEVEL,        "named databases can be used" },
                      grants       = { ACCESS_LEVEL,           "access control can be used" },
                      id_floors    = { ID_FLOORS_LEVEL,        "transactions can be concurrent" },
-                     set_clock    = { CLOCK_LEVEL,            "the cluster's clock can be reset or confirmed" };
+                     set_clock    = { CLOCK_LEVEL,            "the cluster's clock can be reset or confirmed" },
+                     index_jumps  = { INDEX_JUMP_LEVEL,       "old positions in the log can be invalidated" };
 
 static bool is_word_byte(char c) { return isalnum((unsigned char) c) || c == '_' || (unsigned char) c >= 0x80; }
 
@@ -116,6 +117,7 @@ static feature needed_by_change(rq_bytes body) {
         switch (catalog_operation_of(body)) {
         case RQ__CATALOG_CHANGE__OPERATION__SET_CLOCK:
         case RQ__CATALOG_CHANGE__OPERATION__CONFIRM_CLOCK: return set_clock;
+        case RQ__CATALOG_CHANGE__OPERATION__JUMP: return index_jumps;
         default: return databases;
         }
 }

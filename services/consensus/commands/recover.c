@@ -2,107 +2,32 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "commands/recovery_plan.h"
 #include "commands/rejoining.h"
-#include "commands/roll_call.h"
-#include "folder/owner.h"
-#include "io/base_file.h"
+#include "config/last_run.h"
 #include "io/read_only_io.h"
 #include "io/succession_file.h"
 #include "log/log.h"
 #include "log/log_fields.h"
-#include "membership/recovery.h"
 #include "service/service.h"
 
-static void print_time(uint64_t clock_us) {
-        const time_t seconds = (time_t) (clock_us / 1000000);
-        struct tm tm;
-        char text[64];
-        if (clock_us == 0 || gmtime_r(&seconds, &tm) == NULL ||
-            strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
-                (void) snprintf(text, sizeof text, "unknown");
-        printf("%s", text);
-}
-
-static void print_members(const membership *members, raft_id self, const roll_answer *roll) {
-        static const char *const words[] = {
-                [ROLL_ABSENT] = "doesn't answer", [ROLL_PRESENT] = "answers",
-                [ROLL_MUTE] = "somebody answers there, and doesn't say who (with TLS between nodes, none does)",
-        };
-        for (uint32_t i = 0; i < members->count; i++) {
-                const member *m = &members->members[i];
-                const bool is_self = membership_raft_id(&m->disk_uuid) == self;
-                printf("    %s at %s, %s: %s\n", m->node_id, m->raft_addr,
-                       m->witness ? "witness" : m->voter ? "voter" : "not a voter",
-                       !is_self ? words[roll[i]] : roll[i] == ROLL_ABSENT ? "this node" : "the original of this copy");
-        }
-}
-
-/* Whether the witness has entries that this node lacks, and can't give them: its log no longer begins before them. */
-static bool is_beyond_reach(const founding *f, const roll_witness *witness) {
-        return witness->log_base > f->log.last_index;
-}
-
-static void print_witness(const founding *f, const roll_witness *witness) {
-        if (witness->log_last <= f->log.last_index)
-                return;
-        printf("  The witness knows of %" PRIu64 " more entries, which were written after ",
-               witness->log_last - f->log.last_index);
-        print_time(f->log.clock_us);
-        printf("%s\n", is_beyond_reach(f, witness) ? ". It has only the last of them: all are given up."
-                                                   : ". It has all of them: start this node, and it gets them.");
-}
-
-static void print_plan(const founding *f, long long db_bytes, const roll_answer *roll, const roll_witness *witness,
-                       bool done) {
-        char uuid[RQ_UUID_TEXT_BYTES];
-        printf("Node \"%s\" of cluster %s\n\nKept:\n", f->identity.node_id, rq_uuid_text(&f->cluster_id, uuid));
-        printf("  the log up to index %" PRIu64 ", term %" PRIu64 ", last written at ", f->log.last_index,
-               f->log.last_term);
-        print_time(f->log.clock_us);
-        printf("\n    known to be committed: up to index %" PRIu64 "; what follows is kept, too, acknowledged or not\n",
-               f->hardstate.commit);
-        if (db_bytes >= 0)
-                printf("  the database file, %lld bytes; it applies the log as it starts\n", db_bytes);
-        printf("\nMay be lost:\n  what other members have acknowledged and this node never got: everything after index "
-               "%" PRIu64 ".\n"
-               "  That includes revocations of tokens and privileges: repeat the recent ones.\n"
-               "  If another member that is left has a higher index (run this there), recover that one "
-               "instead.\n",
-               f->log.last_index);
-        print_witness(f, witness);
-        printf("\nMembers so far:\n");
-        print_members(&f->membership, membership_raft_id(&f->identity.disk_uuid), roll);
-        if (done)
-                return;
-        printf("\nAfterwards:\n    %s alone, in a cluster of another id. The other members serve no client any "
-               "more, as soon as they hear of it.\n"
-               "    To bring one in, stop it, run \"rqd recover --rejoin\" there, and start it.\n",
-               f->identity.node_id);
-}
-
-/* Refuses to recover a node that stopped while it took a snapshot. What the snapshot brings, the
- * members included, counts above what would be written here. */
-static rq_err refuse_half_a_snapshot(const log_io *io, int dir_fd, const char *dir_path) {
-        RQ_CLEANUP(base_file_done) base_file base = {0};
-        rq_err r = base_file_load(io, dir_fd, &base);
-        if (r < 0)
-                return rq_log_error(r, "Cannot read %s/" BASE_FILE_NAME, dir_path);
-        return base.index == 0 ? RQ_OK
-                               : rq_log_error(RQ_EAGAIN, "Cannot recover: the node stopped while it took a snapshot "
-                                                         "from another member. Start it once, so that it is taken "
-                                                         "or given up, stop it, and run this again");
-}
+typedef struct wish {
+        bool yes, force, rejoin, rebuild;
+        survivor_options node;
+} wish;
 
 /* Refuses to recover what isn't lost. roll: of the members. behind: the cluster that left this node behind; NULL:
  * none has. */
-static rq_err refuse_needless(const founding *f, const roll_answer *roll, const succession *behind) {
+static rq_err refuse_needless(const survivor *s, const roll_answer *roll, const succession *behind) {
+        const founding *f = &s->f;
         const raft_id self = membership_raft_id(&f->identity.disk_uuid);
         for (uint32_t i = 0; i < f->membership.count; i++)
                 if (membership_raft_id(&f->membership.members[i].disk_uuid) == self && roll[i] != ROLL_ABSENT)
@@ -112,7 +37,11 @@ static rq_err refuse_needless(const founding *f, const roll_answer *roll, const 
                              "Cannot recover: another node was recovered already, and its cluster goes on at %.200s. "
                              "To bring this node in: rqd recover --rejoin. If this one is to count instead: rqd "
                              "recover --yes --force, and that cluster serves nobody any more", behind->addresses);
-        else if (roll_is_majority(&f->membership, self, roll))
+        else if (s->why_rebuilt != NULL && f->membership.count > 0 && roll_is_majority(&f->membership, 0, roll))
+                rq_log_write(LOG_ERR, NULL,
+                             "Cannot recover: a majority of the voters is running. To copy their data to this node: "
+                             "rqd recover --rebuild. If this node is to count instead, add --force");
+        else if (s->why_rebuilt == NULL && roll_is_majority(&f->membership, self, roll))
                 rq_log_write(LOG_ERR, NULL,
                              "Cannot recover: with this node a majority of the voters is there. Start it, and nothing "
                              "is lost. If they can't go on together, stop the others first, or add --force: what they "
@@ -122,90 +51,88 @@ static rq_err refuse_needless(const founding *f, const roll_answer *roll, const 
         return RQ_EEXIST;
 }
 
-static rq_err recover_alone(int dir_fd, const char *dir_path, long long db_bytes, bool yes, bool force) {
-        const log_io *io = yes ? log_io_kernel() : log_io_read_only();
-        RQ_CLEANUP(founding_done) founding f = { .hardstate_file = { .fd = -1 } };
-        RQ_CLEANUP(rq_buf_done) rq_buf encoded = {0};
-        char uuid[RQ_UUID_TEXT_BYTES];
+/* Refuses what would leave the other members behind, and give nothing in return. */
+static rq_err refuse_useless(const survivor *s) {
+        if (s->f.hardstate.not_a_voter)
+                return rq_log_error(RQ_ECORRUPT, "Cannot recover: the node in %s may have lost what it has promised; "
+                                                 "recover another one, or add --force", s->o.dir_path);
+        if (s->why_rebuilt == NULL && s->store.furthest_index < s->f.log.base_index)
+                return rq_log_error(RQ_ECORRUPT, "Cannot recover: the databases in %s are missing, unreadable or older "
+                                                 "than the log, so the node could serve nothing. Recover another node, "
+                                                 "restore a backup, or add --force", s->o.data_dir);
+        return RQ_OK;
+}
+
+static rq_err recover_alone(survivor *s, const wish *w) {
+        const founding *f = &s->f;
         roll_answer roll[MEMBERSHIP_COUNT_MAX];
-        succession known;
-        rq_err r = refuse_half_a_snapshot(io, dir_fd, dir_path);
-        if (r >= 0)
-                r = recovery_open(io, dir_fd, dir_path, &f);
-        if (r < 0)
-                return r;
-        if (f.hardstate.not_a_voter)
-                return rq_log_error(
-                        RQ_ECORRUPT,
-                        "Cannot recover: the node in %s may have lost what it has promised; recover another one",
-                        dir_path);
-        const member *self = membership_find(&f.membership, membership_raft_id(&f.identity.disk_uuid));
-        const bool behind = succession_load(io, dir_fd, &known) >= 0 && known.left_behind &&
-                            succession_names(&known, &f.cluster_id);
-        const bool done = f.membership.count == 1 && self != NULL && self->voter && !behind;
         roll_witness witness;
-        roll_call(&f.membership, &f.cluster_id, roll, &witness);
-        print_plan(&f, db_bytes, roll, &witness, done);
-        if (is_beyond_reach(&f, &witness)) /* it never votes for this node */
+        succession known;
+        const member *self = membership_find(&f->membership, membership_raft_id(&f->identity.disk_uuid));
+        const bool behind = succession_load(log_io_read_only(), s->o.dir_fd, &known) >= 0 && known.left_behind &&
+                            succession_names(&known, &f->cluster_id),
+                   is_alone = f->membership.count == 1 && self != NULL && self->voter && !behind,
+                   changes = !is_alone || s->why_rebuilt != NULL || s->replay.taken_count > 0;
+        roll_call(&f->membership, &f->cluster_id, roll, &witness);
+        recovery_plan_print(s, roll, &witness, changes);
+        if (witness_is_beyond_reach(s, &witness)) /* it never votes for this node */
                 roll[witness.place] = ROLL_ABSENT;
-        (void) fflush(stdout); /* before what is logged */
-        if (done) {
+        if (!changes) {
                 printf("\nNothing to do: this node is the only member already. Start it.\n");
+                return RQ_OK;
+        }
+        if (self == NULL && f->identity.node_id[0] != '\0')
+                return rq_log_error(RQ_ECONFIG,
+                                    "Cannot recover: node \"%s\" was removed from the cluster before; recover a member",
+                                    f->identity.node_id);
+        rq_err r = w->force ? RQ_OK : refuse_useless(s);
+        if (r >= 0 && !w->force && !is_alone)
+                r = refuse_needless(s, roll, behind ? &known : NULL);
+        if (!w->yes) {
+                printf("\nNothing was changed. To do it: rqd recover --yes ...\n");
                 return RQ_OK;
         }
         membership alone = { .count = 1 };
         if (self != NULL)
                 alone.members[0] = *self;
-        else
-                return rq_log_error(RQ_ECONFIG,
-                                    "Cannot recover: node \"%s\" was removed from the cluster before; recover a member",
-                                    f.identity.node_id);
         alone.members[0].voter = true;
         alone.members[0].outgoing = alone.members[0].stays = false;
-        r = force ? RQ_OK : refuse_needless(&f, roll, behind ? &known : NULL);
-        if (r < 0 && yes)
-                return r;
-        if (!yes) {
-                printf("\nNothing was changed. To do it: rqd recover --yes ...\n");
-                return RQ_OK;
-        }
-        r = membership_encode(&alone, &encoded);
-        const rq_uuid id = rq_uuid_random();
+        /* A recovery that is repeated for the backup's sake remains the same one. */
+        const bool repeats = is_alone && s->why_rebuilt == NULL && survivor_awaits_start(s);
+        const rq_uuid id = repeats ? f->cluster_id : rq_uuid_random();
+        const uint64_t planned_index = s->draft.last.index;
         if (r >= 0)
-                r = recovery_store(io, dir_fd, dir_path, &f, &id, rq_buf_bytes(&encoded));
+                r = survivor_recover(s, &alone, &id);
         if (r >= 0)
-                printf("\nDone: cluster %s. Start the node as before (its -bootstrap-expect and -join count for "
-                       "nothing now).\n",
-                       rq_uuid_text(&id, uuid));
+                recovery_result_print(s, &id, planned_index);
         return r;
 }
 
 /* The cluster is well, and this node alone isn't: it gets its data from the others. */
-static rq_err rebuild(int data_fd, int dir_fd, const char *data_dir, const char *dir_path, bool force) {
-        const log_io *io = log_io_read_only();
-        RQ_CLEANUP(founding_done) founding f = { .hardstate_file = { .fd = -1 } };
+static rq_err rebuild(int data_fd, const survivor *s, bool force) {
+        const founding *f = &s->f;
         roll_answer roll[MEMBERSHIP_COUNT_MAX];
-        const rq_err r = recovery_open(io, dir_fd, dir_path, &f);
-        if (r < 0)
-                return r;
-        roll_call(&f.membership, &f.cluster_id, roll, NULL);
-        if (!roll_is_majority(&f.membership, 0, roll))
+        roll_call(&f->membership, &f->cluster_id, roll, NULL);
+        if (f->membership.count == 0 || !roll_is_majority(&f->membership, 0, roll))
                 return rq_log_error(RQ_EAGAIN, "The other nodes don't form a majority, so this node's data may be "
                                                "needed. Nothing was changed. First start the nodes that are down");
         /* A witness that was full has dropped writes, and no greeting says whether the other full node has them. */
-        const member *witness = membership_witness(&f.membership);
-        if (!force && witness != NULL && !rq_uuid_equal(&witness->disk_uuid, &f.identity.disk_uuid))
+        const member *witness = membership_witness(&f->membership);
+        if (!force && witness != NULL && !rq_uuid_equal(&witness->disk_uuid, &f->identity.disk_uuid))
                 return rq_log_error(RQ_EAGAIN, "Beside a witness, this node alone may have the last writes: nothing "
                                                "was changed. Run rqctl status on another full node. If a full node "
                                                "leads while this one is stopped, run: rqd recover --rebuild --force %s",
-                                    data_dir);
-        return rejoining_rebuild(data_fd, dir_fd, data_dir, &f);
+                                    s->o.data_dir);
+        return rejoining_rebuild(data_fd, s->o.dir_fd, s->o.data_dir, f);
 }
 
 static const char usage_text[] =
-        "Usage: rqd recover [--yes [--force]] DATA_DIR\n"
-        "  Recovers from the permanent loss of a majority. Shows what a cluster of only\n"
-        "  this node would keep; --yes creates that cluster. The node must be stopped.\n"
+        "Usage: rqd recover [--yes [--force]] [flags] DATA_DIR\n"
+        "  Recovers from the permanent loss of a majority, or from a damaged log. Shows\n"
+        "  what a cluster of only this node would keep; --yes creates that cluster. The\n"
+        "  node must be stopped. Writes that only the continuous backup has are replayed.\n"
+        "  flags: the node's, such as -auto-backup FILE or -config FILE. By default, those\n"
+        "  of its last start.\n"
         "  --force: even if a majority is running, or another node was recovered.\n"
         "\n"
         "       rqd recover --rejoin DATA_DIR\n"
@@ -247,21 +174,25 @@ static int cannot_open(const char *data_dir, const char *path) {
         return RQ_EXIT_FAILURE;
 }
 
-typedef struct wish {
-        const char *data_dir;
-        bool yes, force, rejoin, rebuild;
-} wish;
+/* A store that is left without DATA/consensus gets an empty one, with the owner of the data directory. */
+static int open_directory(int data_fd) {
+        struct stat st;
+        if (faccessat(data_fd, "store/state", F_OK, 0) == 0 && mkdirat(data_fd, "consensus", 0700) == 0 &&
+            geteuid() == 0 && fstat(data_fd, &st) == 0)
+                (void) !fchownat(data_fd, "consensus", st.st_uid, st.st_gid, AT_SYMLINK_NOFOLLOW);
+        return openat(data_fd, "consensus", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
 
-static int run(const wish *w) {
+static int run(wish *w) {
         RQ_CLEANUP(rq_closep) int data_fd = -1, dir_fd = -1, launcher_lock = -1, lock = -1, store_lock = -1;
-        const char *data_dir = w->data_dir;
-        char path[4096];
-        struct stat db;
+        RQ_CLEANUP(survivor_done) survivor s = SURVIVOR_EMPTY;
+        const char *data_dir = w->node.data_dir;
+        char path[PATH_MAX];
         data_fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (data_fd < 0)
                 return cannot_open(data_dir, data_dir);
         (void) snprintf(path, sizeof path, "%s/consensus", data_dir);
-        dir_fd = openat(data_fd, "consensus", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        dir_fd = open_directory(data_fd);
         if (dir_fd < 0)
                 return cannot_open(data_dir, path);
         /* Both locks are needed: a running node would never hear of the recovery, and write on.
@@ -274,38 +205,86 @@ static int run(const wish *w) {
                 return RQ_EXIT_FAILURE;
         if (w->rejoin)
                 return rejoining_prepare(data_fd, dir_fd, data_dir) < 0 ? RQ_EXIT_FAILURE : 0;
+        w->node.dir_fd = dir_fd;
+        w->node.dir_path = path;
         if (w->rebuild)
-                return rebuild(data_fd, dir_fd, data_dir, path, w->force) < 0 ? RQ_EXIT_FAILURE : 0;
-        const long long db_bytes = fstatat(data_fd, "store/db.sqlite", &db, 0) == 0 ? (long long) db.st_size : -1;
-        if (rq_become_owner(dir_fd, path) < 0)
-                return RQ_EXIT_FAILURE;
-        return recover_alone(dir_fd, path, db_bytes, w->yes, w->force) < 0 ? RQ_EXIT_FAILURE : 0;
+                w->node.backup_file = "";
+        rq_err r = survivor_examine(&s, &w->node);
+        if (r >= 0)
+                r = w->rebuild ? rebuild(data_fd, &s, w->force) : recover_alone(&s, w);
+        return r < 0 ? RQ_EXIT_FAILURE : 0;
 }
 
-int recovery_main(int argc, char **argv) {
-        wish w = {0};
+/* Takes this command's own flags out of argv. Returns how many words are left. */
+static int take_flags(int argc, char **argv, wish *w) {
         const struct { const char *word; bool *to; } flags[] = {
-                { "yes", &w.yes }, { "force", &w.force }, { "rejoin", &w.rejoin },
-                { "rebuild", &w.rebuild },
+                { "yes", &w->yes }, { "force", &w->force }, { "rejoin", &w->rejoin }, { "rebuild", &w->rebuild },
         };
-        rq_log_open("rqd recover", RQ_LOG_PLAIN, LOG_INFO);
+        int kept = 1;
         for (int i = 1; i < argc; i++) {
-                const char *flag = argv[i] + strspn(argv[i], "-");
-                bool known = false;
+                bool is_own = false;
+                for (size_t k = 0; argv[i][0] == '-' && k < sizeof flags / sizeof flags[0]; k++)
+                        if (strcmp(argv[i] + strspn(argv[i], "-"), flags[k].word) == 0)
+                                is_own = *flags[k].to = true;
+                if (!is_own)
+                        argv[kept++] = argv[i];
+        }
+        argv[kept] = NULL;
+        return kept;
+}
+
+static bool is_packaged(const char *data_dir) {
+        struct stat given, packaged;
+        return stat(data_dir, &given) == 0 && stat(RQ_PACKAGED_DATA_DIR, &packaged) == 0 &&
+               given.st_dev == packaged.st_dev && given.st_ino == packaged.st_ino &&
+               access(RQ_PACKAGED_CONFIG, F_OK) == 0;
+}
+
+/* The words that are given override those of the package's units. */
+static rq_err load_config(int argc, char **argv, rq_config **ret_config, rq_buf *problem) {
+        static char config_flag[] = "-config=" RQ_PACKAGED_CONFIG, run_flag[] = "-run-dir=" RQ_PACKAGED_RUN_DIR;
+        RQ_CLEANUP(rq_freep) char **packaged = calloc((size_t) argc + 3, sizeof *packaged);
+        rq_config_action action = RQ_CONFIG_RUN;
+        if (packaged == NULL)
+                return RQ_ENOMEM;
+        if (is_packaged(argv[argc - 1])) {
+                memcpy(packaged, (char *[]) { argv[0], config_flag, run_flag }, 3 * sizeof *packaged);
+                memcpy(packaged + 3, argv + 1, ((size_t) argc - 1) * sizeof *packaged);
+                argv = packaged;
+                argc += 2;
+        }
+        return rq_config_load_last_run("rqd recover", argc, &argv, ret_config, &action, problem);
+}
+
+static void config_freep(rq_config **config) { *config = rq_config_free(*config); }
+
+int recovery_main(int argc, char **argv) {
+        RQ_CLEANUP(config_freep) rq_config *config = NULL;
+        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
+        wish w = {0};
+        rq_log_open("rqd recover", RQ_LOG_PLAIN, LOG_INFO);
+        for (int i = 1; i < argc; i++)
                 if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
                         return fputs(usage_text, stdout) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
-                for (size_t k = 0; argv[i][0] == '-' && k < sizeof flags / sizeof flags[0]; k++)
-                        if (strcmp(flag, flags[k].word) == 0)
-                                known = *flags[k].to = true;
-                if (known)
-                        continue;
-                if (argv[i][0] == '-' || w.data_dir != NULL)
-                        return usage(argv[i][0] == '-' ? "no such flag" : "more than one data directory");
-                w.data_dir = argv[i];
-        }
-        if (w.data_dir == NULL)
+        argc = take_flags(argc, argv, &w);
+        if (argc == 1)
                 return usage("the data directory is missing");
         if (w.rejoin + w.rebuild + (w.yes || (w.force && !w.rebuild)) > 1)
                 return usage("--rejoin takes no other flag, and --rebuild only --force");
-        return run(&w);
+        const rq_err r = load_config(argc, argv, &config, &problem);
+        const char *why = problem.size > 0 ? (const char *) problem.data : rq_err_text(r);
+        if (r < 0 && (argc > 2 || argv[1][0] == '-'))
+                return usage(why);
+        if (r < 0) { /* a broken configuration must not prevent a recovery */
+                rq_log_warning("Cannot read the node's configuration, so its backup is not replayed: %s", why);
+                w.node = (survivor_options) { .data_dir = argv[1], .run_dir = "", .backup_file = "",
+                                              .raft_addr = "localhost:4002" };
+        } else if (config != NULL) {
+                w.node = (survivor_options) {
+                        .data_dir = rq_config_data_dir(config),
+                        .run_dir = rq_config_run_dir(config), .backup_file = rq_config_string(config, "auto-backup"),
+                        .raft_addr = rq_config_raft_adv_addr(config),
+                };
+        }
+        return w.node.data_dir != NULL ? run(&w) : RQ_EXIT_OK;
 }

@@ -88,6 +88,7 @@ static rq_err build(driver *d, const driver_options *options) {
         d->election_us = options->election_us;
         d->recovered_last = d->fed = options->last_index;
         d->members_known = options->members_known;
+        d->was_recovered = options->was_recovered;
         return build_raft(d, options);
 }
 
@@ -514,8 +515,9 @@ void driver_turn(driver *d, uint64_t now_us, uint64_t wall_us, driver_plan *ret_
                 .previous_term = d->out.persist.first > 0 ? raft_trail_term_at(trail, d->out.persist.first - 1) : 0,
                 .when_durable = d->out.persist.when_durable,
                 .committed = d->out.commit != 0 || appliable, .state_changed = d->out.state_changed,
-                .membership_changed = d->out.configuration_changed,
+                .membership_changed = d->out.configuration_changed, .missed_jump = d->missed_jump,
         };
+        d->missed_jump = false;
         raft_output_reset(&d->out);
 }
 
@@ -561,7 +563,7 @@ bool driver_next_batch(const driver *d, driver_batch *ret_batch) {
 
 bool driver_batch_fits(driver *d, uint64_t bytes) { return stream_fits(&d->stream, bytes); }
 
-void driver_batch_sent(driver *d, uint32_t count, uint64_t bytes) {
+void driver_batch_sent(driver *d, uint64_t count, uint64_t bytes) {
         stream_sent(&d->stream, count, bytes);
         d->stream.said_commit = raft_commit_is_known(d->raft);
         d->fed = later(d->fed, d->stream.next - 1);
@@ -591,7 +593,8 @@ void driver_entry_pieces(const driver *d, raft_index first, raft_index last, uin
                 p->bytes += piece.size;
                 next = piece_last + 1;
         }
-        p->entry_count = (uint32_t) (next - first);
+        p->entry_count = entries_count(d->entries, first, next - 1);
+        p->index_count = next - first;
 }
 
 bool driver_store_is_current(const driver *d) {

@@ -49,6 +49,7 @@ typedef struct driver_options {
         /* Configuration entries up to this index count for nothing. Instead base_membership counts:
          * it is what they came to, or what a recovery put in their place. 0: each entry counts. */
         raft_index members_known;
+        bool was_recovered;        /* the cluster continues a recovery or a backup, so its first entry is a jump */
         raft_index last_index;     /* the end of the recovered log */
         rq_uuid database_id;
         uint64_t clock_us;         /* the entry clock at last_index; 0: it begins anew, whatever there is */
@@ -80,6 +81,7 @@ typedef struct driver_plan {
         bool committed;            /* the commit index has moved */
         bool state_changed;        /* role, term, leader or readiness */
         bool membership_changed;
+        bool missed_jump;          /* a recovered cluster has begun without one, for its feature level */
 } driver_plan;
 
 /* Errors: RQ_ENOMEM, RQ_EINVAL, RQ_ECORRUPT (the membership). */
@@ -223,7 +225,7 @@ typedef struct driver_append {
         bool in_memory;            /* driver_entry_piece() has first; else read the entries from disk */
 } driver_append;
 bool driver_next_append(const driver *d, raft_id to, driver_append *ret_append);
-void driver_append_sent(driver *d, raft_id to, uint32_t count, uint64_t bytes, uint64_t now_us);
+void driver_append_sent(driver *d, raft_id to, uint64_t count, uint64_t bytes, uint64_t now_us); /* count: of indexes */
 
 /* A proposal on its way from a follower to the leader. It is good for one term only (hazard 23).
  * seed becomes that of the record: random() uses it, and the follower recognises its entry by it. */
@@ -273,7 +275,7 @@ typedef struct driver_batch {
 } driver_batch;
 bool driver_next_batch(const driver *d, driver_batch *ret_batch);
 bool driver_batch_fits(driver *d, uint64_t bytes); /* false: send it later */
-void driver_batch_sent(driver *d, uint32_t count, uint64_t bytes);
+void driver_batch_sent(driver *d, uint64_t count, uint64_t bytes); /* count: of indexes */
 
 /* Records in memory that lie behind each other, from first on, which must be held. They are
  * borrowed until the entries are durable and the next turn has come, even if they are replaced. */
@@ -286,6 +288,7 @@ typedef struct driver_pieces {
         rq_bytes v[DRIVER_PIECES_MAX];
         size_t count, bytes;
         uint32_t entry_count;
+        uint64_t index_count; /* more than entry_count with a jump */
 } driver_pieces;
 void driver_entry_pieces(const driver *d, raft_index first, raft_index last, uint64_t bytes_max,
                          driver_pieces *ret_pieces);

@@ -77,7 +77,7 @@ raft_index driver_feed_limit(const driver *d, raft_index last) {
 
 /* --- who has it --------------------------------------------------------------------- */
 
-void driver_note_sent(driver *d, raft_id to, uint32_t count) {
+void driver_note_sent(driver *d, raft_id to, uint64_t count) {
         raft_progress_view progress;
         size_t place = 0;
         if (!raft_progress_of(d->raft, to, &progress))

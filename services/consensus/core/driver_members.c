@@ -10,7 +10,7 @@
 
 /* A configuration entry among those received. */
 typedef struct arrival {
-        uint32_t place;               /* its place among them */
+        uint64_t index;
         membership *value;
         raft_configuration configuration;
 } arrival;
@@ -29,9 +29,9 @@ static void append_done(append *a) {
 
 /* Checks everything that a record says by itself and by its neighbours. Newer formats can't come: a
  * leader uses only what all members understand. */
-static rq_err check_record(const driver *d, const record_header *h, const raft_message *m, uint32_t place,
+static rq_err check_record(const driver *d, const record_header *h, const raft_message *m, raft_index previous,
                            raft_term previous_term) {
-        if (h->index != m->append.previous_index + 1 + place || h->term < previous_term || h->term == 0 ||
+        if (record_previous_index(h) != previous || h->term < previous_term || h->term == 0 ||
             h->term > m->term || !rq_uuid_equal(&h->database_id, &d->database_id))
                 return RQ_EPROTO;
         if (h->kind == RECORD_SEALED && !d->witness)
@@ -49,6 +49,7 @@ uint32_t driver_logged_level(const driver *d) { return d->logged_level; }
 /* Checks the records of an append and fills d->events, without configurations. */
 static rq_err check_records(driver *d, const raft_message *m, append *a) {
         raft_term term = m->append.previous_term;
+        raft_index index = m->append.previous_index;
         size_t at = 0;
         if (m->append.count > DRIVER_APPEND_ENTRIES_MAX)
                 return RQ_EPROTO;
@@ -57,16 +58,18 @@ static rq_err check_records(driver *d, const raft_message *m, append *a) {
                 rq_bytes body;
                 rq_err r = record_decode(rq_bytes_of(a->records.data + at, a->records.size - at), &header, &body);
                 if (r >= 0)
-                        r = check_record(d, &header, m, i, term);
+                        r = check_record(d, &header, m, index, term);
                 if (r < 0)
                         return r == RQ_ECORRUPT ? r : RQ_EPROTO;
                 a->term_count += header.term != term;
                 term = header.term;
+                index = header.index;
                 a->configuration_count += header.kind == RECORD_CONFIGURATION && header.index > d->members_known;
                 a->control_count += header.kind == RECORD_CONTROL;
                 if (header.feature_level > d->logged_level && carries_level(&header, body))
                         d->logged_level = header.feature_level;
-                d->events[i] = (raft_entry) { .term = term, .bytes = (uint32_t) (RECORD_HEADER_BYTES + body.size) };
+                d->events[i] = (raft_entry) { .term = term, .bytes = (uint32_t) (RECORD_HEADER_BYTES + body.size),
+                                              .skipped = header.skipped };
                 at += RECORD_HEADER_BYTES + body.size;
         }
         return at == a->records.size ? RQ_OK : RQ_EPROTO;
@@ -81,11 +84,10 @@ static rq_err read_configurations(driver *d, const raft_message *m, append *a) {
                 return RQ_ENOMEM;
         for (uint32_t i = 0, found = 0; i < m->append.count; at += record_peek_bytes(a->records.data + at), i++) {
                 const uint8_t *record = a->records.data + at;
-                if (record_peek_kind(record) != RECORD_CONFIGURATION ||
-                    m->append.previous_index + 1 + i <= d->members_known)
+                if (record_peek_kind(record) != RECORD_CONFIGURATION || record_peek_index(record) <= d->members_known)
                         continue;
                 arrival *one = &a->arrivals[found++];
-                one->place = i;
+                one->index = record_peek_index(record);
                 one->value = malloc(sizeof *one->value);
                 if (one->value == NULL)
                         return RQ_ENOMEM;
@@ -107,7 +109,7 @@ static void take_accepted(driver *d, const raft_message *m, append *a) {
         size_t at = 0;
         for (uint32_t i = 0; i < skip; i++)
                 at += record_peek_bytes(a->records.data + at);
-        rq_assert(first == m->append.previous_index + 1 + skip && entries_staged(d->entries) == 0);
+        rq_assert(first == record_peek_previous_index(a->records.data + at) + 1 && entries_staged(d->entries) == 0);
         if (first <= entries_last(d->entries)) {
                 entries_truncate(d->entries, first, m->term);
                 proposals_truncate(d->proposals, first);
@@ -116,19 +118,19 @@ static void take_accepted(driver *d, const raft_message *m, append *a) {
         }
         entries_take(d->entries, first, rq_bytes_of(a->records.data + at, a->records.size - at));
         bool seeks = proposals_count(d->proposals) > 0;
-        for (raft_index index = first; at < a->records.size; index++) {
+        while (at < a->records.size) {
                 const uint8_t *record = a->records.data + at;
                 if (seeks)
-                        proposals_place(d->proposals, record_peek_seed(record), index, record_peek_term(record));
+                        proposals_place(d->proposals, record_peek_seed(record), record_peek_index(record),
+                                        record_peek_term(record));
                 d->clock_us = record_peek_clock_us(record);
                 if (record_peek_kind(record) == RECORD_CONTROL)
                         left_outs_add_record(&d->left_out, record);
                 at += record_peek_bytes(record);
         }
         for (uint32_t i = 0; i < a->configuration_count; i++)
-                if (a->arrivals[i].place >= skip)
-                        membership_history_add(&d->members, m->append.previous_index + 1 + a->arrivals[i].place,
-                                               RQ_TAKE(a->arrivals[i].value, NULL));
+                if (a->arrivals[i].index >= first)
+                        membership_history_add(&d->members, a->arrivals[i].index, RQ_TAKE(a->arrivals[i].value, NULL));
 }
 
 static rq_err receive_append(driver *d, const raft_message *m, rq_bytes records) {
@@ -157,8 +159,21 @@ static rq_err receive_append(driver *d, const raft_message *m, rq_bytes records)
         return r;
 }
 
+/* A leader that looks for the end of a conflict may probe an index that its own jump has skipped. */
+static bool begins_inside_jump(const raft_message *m, rq_bytes records) {
+        record_header h;
+        return records.size >= RECORD_HEADER_BYTES && (records.data[11] & RECORD_JUMP) != 0 &&
+               record_header_decode(records.data, &h) >= 0 && record_previous_index(&h) < m->append.previous_index &&
+               m->append.previous_index < h.index;
+}
+
 rq_err driver_receive(driver *d, const raft_message *message, rq_bytes records, uint64_t now_us) {
         driver_set_now(d, now_us);
+        if (message->type == RAFT_MSG_APPEND && begins_inside_jump(message, records)) {
+                raft_message probe = *message;
+                probe.append.count = 0;
+                return receive_append(d, &probe, (rq_bytes) {0});
+        }
         if (message->type == RAFT_MSG_APPEND)
                 return receive_append(d, message, records);
         if (records.size > 0)
@@ -219,7 +234,7 @@ bool driver_next_append(const driver *d, raft_id to, driver_append *ret_append) 
         return true;
 }
 
-void driver_append_sent(driver *d, raft_id to, uint32_t count, uint64_t bytes, uint64_t now_us) {
+void driver_append_sent(driver *d, raft_id to, uint64_t count, uint64_t bytes, uint64_t now_us) {
         driver_set_now(d, now_us);
         if (count > 0)
                 driver_note_sent(d, to, count);

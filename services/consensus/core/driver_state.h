@@ -50,6 +50,7 @@ struct driver {
         rq_hash_key seed_key;
         uint64_t spare_seed; /* 0: none */
         bool stopping, witness;
+        bool was_recovered;    /* as in driver_options */
 
         uint64_t now_us;
         uint64_t turn_us, wall_us; /* monotonic and wall clock of the last turn */
@@ -79,6 +80,7 @@ struct driver {
 
         /* Notes of this turn. */
         bool has_persisted, has_failed;
+        bool missed_jump;      /* as in driver_plan */
         raft_persisted persisted;
         raft_index compacted;
         uint64_t staged_bytes;
@@ -105,8 +107,8 @@ raft_index driver_commit_for(const driver *d, raft_index commit, raft_index know
 /* The last entry, up to last, that the store may have now. */
 raft_index driver_feed_limit(const driver *d, raft_index last);
 
-/* Notes that so many more entries are on their way to a member. */
-void driver_note_sent(driver *d, raft_id to, uint32_t count);
+/* Notes that entries with so many more indexes are on their way to a member. */
+void driver_note_sent(driver *d, raft_id to, uint64_t count);
 
 /* Looks whether the entry that was appended to the own log at index is a control record. */
 void driver_note_control(driver *d, raft_index index);

@@ -6,6 +6,7 @@
 #include "catalog.h"
 #include "core/driver_state.h"
 #include "database_record.h"
+#include "index_jump.h"
 #include "load_chunk.h"
 #include "raft/raft_check.h"
 #include "session_notes.h"
@@ -96,28 +97,62 @@ static void take_messages(driver *d) {
         d->out.message_count = 0;
 }
 
+/* --- jumps of the index ------------------------------------------------------ */
+
+/* Whether a log whose last entry has this term has nothing of the recovered cluster yet. */
+static bool precedes_recovery(const driver *d, raft_term last_term) {
+        return d->was_recovered && last_term < recovery_term(raft_term_of(d->raft));
+}
+
+static uint64_t indexes_to_skip(driver *d, raft_index last) {
+        if (d->feature_level < INDEX_JUMP_LEVEL)
+                return 0;
+        return index_jump_skipped(last, wall_now_us(d), rq_rng_next(&d->rng));
+}
+
+/* The first entry of a recovered cluster is its jump, so that no other entry can take a lost one's index. */
+static void prepare_first_entry(driver *d) {
+        const raft_trail *trail = raft_trail_of(d->raft);
+        const bool is_due = precedes_recovery(d, raft_trail_last_term(trail));
+        raft_set_first_skipped(d->raft, is_due ? indexes_to_skip(d, trail->last) : 0);
+}
+
+static void take_first_entry(driver *d, raft_index index, raft_term term) {
+        const raft_index previous = entries_last(d->entries);
+        const bool jumps = index > previous + 1;
+        const rq_bytes body = jumps ? index_jump_body() : (rq_bytes) {0};
+        record_header header =
+                header_of(d, jumps ? RECORD_CATALOG : RECORD_NOOP, body, index, term, driver_new_seed(d));
+        header.skipped = index - previous - 1;
+        d->missed_jump |= !jumps && precedes_recovery(d, raft_trail_term_at(raft_trail_of(d->raft), previous));
+        entries_append(d->entries, &header, body);
+}
+
+/* --- steps ------------------------------------------------------------------- */
+
 /* Takes what the core has appended by itself: the first entry of its term, or a configuration. */
 static void take_appended(driver *d) {
         raft_index index = d->out.appended_index, ignored;
         const raft_configuration *configuration = d->out.appended_configuration;
         if (index == 0)
                 return;
-        record_header header = header_of(d, configuration != NULL ? RECORD_CONFIGURATION : RECORD_NOOP, (rq_bytes) {0},
-                                         index, d->out.appended_term, driver_new_seed(d));
-        if (configuration != NULL) {
-                const membership *latest = membership_history_latest(&d->members, &ignored);
-                const membership *known = d->proposed != NULL ? d->proposed : latest;
-                /* The configuration's members are those in use and those proposed, which were
-                 * measured. */
-                rq_err r = membership_of_configuration(configuration, known, latest, d->spare);
-                rq_assert(r >= 0);
-                r = membership_encode(d->spare, &d->body);
-                rq_assert(r >= 0);
-                membership_history_add(&d->members, index, d->spare);
-                d->spare = NULL;
-        }
-        entries_append(d->entries, &header, rq_buf_bytes(&d->body));
         d->out.appended_index = 0;
+        if (configuration == NULL) {
+                take_first_entry(d, index, d->out.appended_term);
+                return;
+        }
+        record_header header =
+                header_of(d, RECORD_CONFIGURATION, (rq_bytes) {0}, index, d->out.appended_term, driver_new_seed(d));
+        const membership *latest = membership_history_latest(&d->members, &ignored);
+        const membership *known = d->proposed != NULL ? d->proposed : latest;
+        /* The configuration's members are those in use and those proposed, which were measured. */
+        rq_err r = membership_of_configuration(configuration, known, latest, d->spare);
+        rq_assert(r >= 0);
+        r = membership_encode(d->spare, &d->body);
+        rq_assert(r >= 0);
+        membership_history_add(&d->members, index, d->spare);
+        d->spare = NULL;
+        entries_append(d->entries, &header, rq_buf_bytes(&d->body));
 }
 
 /* Staged entries go back, mostly because this node has stopped leading. That happens in a step of its own, since
@@ -159,6 +194,7 @@ rq_err driver_step(driver *d, const raft_event *event, uint32_t runs) {
                 return r;
         raft_event now = *event;
         now.now_us = d->now_us;
+        prepare_first_entry(d);
         r = raft_step(d->raft, &now, &d->out);
         rq_assert((d->out.configuration_changed ? raft_check(d->raft) : raft_check_step(d->raft)) == NULL);
         note_leader(d);
@@ -182,6 +218,8 @@ bool driver_has_room(const driver *d, size_t body_bytes) {
         /* Recovered entries count only by their bytes: how many of them were committed isn't known
          * at first. */
         raft_index counted = commit > d->recovered_last ? commit : d->recovered_last;
+        if (counted < trail->lump_last) /* likewise up to a jump */
+                counted = trail->lump_last;
         uint64_t count = (trail->last > counted ? trail->last - counted : 0) + entries_staged(d->entries);
         return count < DRIVER_PENDING_COUNT_MAX &&
                (bytes == 0 || bytes + RECORD_HEADER_BYTES + body_bytes <= driver_bytes_max(d, body_bytes));
@@ -258,6 +296,7 @@ static void take_inner_chunk(record_header *header, rq_bytes body) {
 static void accept_staged(driver *d, const staged *s, raft_index index, raft_term term) {
         record_header header = header_of(d, s->kind, entries_staged_body(d->entries, 0), index, term, s->seed);
         header.step_budget = s->step_budget;
+        header.skipped = index - entries_last(d->entries) - 1;
         if (s->kind == RECORD_LOAD_CHUNK || s->kind == RECORD_ABORT_GROUP)
                 take_chunk(&header, entries_staged_body(d->entries, 0));
         else if (s->kind == RECORD_DATABASE)
@@ -314,9 +353,15 @@ void driver_append_staged(driver *d) {
         raft_index digest_index = 0;
         if (count == 0)
                 return;
-        for (uint32_t i = 0; i < count; i++)
-                d->events[i] = (raft_entry) { .bytes = (uint32_t) (RECORD_HEADER_BYTES +
-                                                                  entries_staged_body(d->entries, i).size) };
+        raft_index index = entries_last(d->entries);
+        for (uint32_t i = 0; i < count; i++) {
+                const rq_bytes body = entries_staged_body(d->entries, i);
+                d->events[i] = (raft_entry) {
+                        .bytes = (uint32_t) (RECORD_HEADER_BYTES + body.size),
+                        .skipped = index_jump_is_asked(d->staged[i].kind, body) ? indexes_to_skip(d, index) : 0,
+                };
+                index += d->events[i].skipped + 1;
+        }
         rq_err r = driver_step(
                 d, &(raft_event) { .type = RAFT_EV_PROPOSE, .propose = { .entries = d->events, .count = count } }, 0);
         if (r == RQ_ENOMEM)
@@ -326,7 +371,7 @@ void driver_append_staged(driver *d) {
                 return;
         }
         for (; r >= 0 && place < d->out.proposed_count; place++) {
-                raft_index index = d->out.proposed_first + place;
+                index = entries_last(d->entries) + 1 + d->events[place].skipped;
                 if (d->staged[place].kind == RECORD_DATABASE &&
                     database_record_inner_kind(RECORD_DATABASE, entries_staged_body(d->entries, 0)) == RECORD_DIGEST)
                         digest_index = index;

@@ -64,12 +64,13 @@ void entries_keep(entries *e, uint64_t bytes);
 
 uint64_t entries_first(const entries *e); /* the first entry held; last + 1 if there is none */
 uint64_t entries_last(const entries *e);
+uint32_t entries_count(const entries *e, uint64_t first_index, uint64_t last_index); /* they must be held */
 uint64_t entries_bytes(const entries *e);         /* bytes of records that are held or staged */
 uint64_t entries_replaced_bytes(const entries *e); /* bytes of memory that wait for entries_confirmed() */
 
 /* The longest piece of records that lie behind each other, from first_index on, which must be held.
- * It ends at last_index, and at bytes_max unless it is a single record. Borrowed until
- * entries_trim(), or longer as said above. */
+ * It ends with the entry at last_index, and at bytes_max unless it is a single record. Borrowed
+ * until entries_trim(), or longer as said above. */
 rq_bytes entries_piece(const entries *e, uint64_t first_index, uint64_t last_index, size_t bytes_max,
                        uint64_t *ret_last_index);
 

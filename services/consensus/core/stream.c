@@ -60,7 +60,7 @@ bool stream_fits(stream *s, uint64_t bytes) {
         return fits;
 }
 
-void stream_sent(stream *s, uint32_t count, uint64_t bytes) {
+void stream_sent(stream *s, uint64_t count, uint64_t bytes) {
         s->said_commit = true;
         if (count == 0)
                 return;

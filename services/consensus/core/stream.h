@@ -58,7 +58,7 @@ bool stream_wants(const stream *s, raft_index commit, bool commit_known, raft_in
 /* Whether a message of so many bytes fits the window. If not, the stream asks for it again when it
  * does. */
 bool stream_fits(stream *s, uint64_t bytes);
-void stream_sent(stream *s, uint32_t count, uint64_t bytes);
+void stream_sent(stream *s, uint64_t count, uint64_t bytes); /* count: of indexes */
 
 /* The store has queued the entries up to `taken` for their databases, so they leave the window. Errors: RQ_EPROTO. */
 rq_err stream_taken(stream *s, raft_index taken);

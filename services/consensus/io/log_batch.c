@@ -22,8 +22,6 @@ static bool extend_last(log_queue *queue, const log_write *write, uint64_t seque
             l->records.data + l->records.size != write->records.data)
                 return false;
         l->last_index = write->last_index;
-        l->last_term = write->last_term;
-        l->last_clock_us = write->last_clock_us;
         l->records.size += write->records.size;
         last->sequence = sequence;
         return true;

@@ -221,14 +221,14 @@ static rq_err walk_record(walk *w, record_header *ret_header) {
         if (r < 0)
                 return r;
         r = record_header_decode(data, ret_header);
-        if (r < 0 || ret_header->index != w->index ||
+        if (r < 0 || record_previous_index(ret_header) + 1 != w->index ||
             RECORD_HEADER_BYTES + (uint64_t) ret_header->body_bytes > w->unit_left)
                 return corrupt(w, "damaged header of an entry");
         return RQ_OK;
 }
 
-static void walk_next(walk *w, uint64_t record_bytes) {
-        w->index++;
+static void walk_next(walk *w, uint64_t record_index, uint64_t record_bytes) {
+        w->index = record_index + 1;
         w->offset += record_bytes;
         w->unit_left -= record_bytes;
 }
@@ -271,7 +271,7 @@ static rq_err read_segment(walk *w, uint64_t first_index, uint64_t last_index, s
                 if (r < 0)
                         return r;
                 size_t record_bytes = RECORD_HEADER_BYTES + (size_t) header.body_bytes;
-                if (w->index >= first_index) {
+                if (header.index >= first_index) {
                         if (*count > 0 && records->size + record_bytes > end_size)
                                 break;
                         r = read_record(w, record_bytes, records);
@@ -279,7 +279,7 @@ static rq_err read_segment(walk *w, uint64_t first_index, uint64_t last_index, s
                                 return r;
                         ++*count;
                 }
-                walk_next(w, record_bytes);
+                walk_next(w, header.index, record_bytes);
         }
         w->catalog->cursor = (typeof(w->catalog->cursor)) {
                 .segment_first = w->segment->header.first_index, .index = w->index,
@@ -292,21 +292,20 @@ rq_err log_catalog_read(log_catalog *catalog, uint64_t first_index, uint64_t las
                         rq_buf *records, uint32_t *ret_count, rq_buf *problem) {
         uint32_t count = 0;
         size_t size_before = records->size;
-        while (first_index + count <= last_index && (count == 0 || records->size - size_before < bytes_max)) {
+        while (first_index <= last_index && (count == 0 || records->size - size_before < bytes_max)) {
                 uint32_t before = count;
-                walk w = { .catalog = catalog,
-                           .segment = segment_of(catalog, first_index + count),
-                           .problem = problem };
+                walk w = { .catalog = catalog, .segment = segment_of(catalog, first_index), .problem = problem };
                 if (w.segment == NULL)
                         return RQ_ENOENT;
                 catalog->window.size = 0;
-                rq_err r = read_segment(&w, first_index + count, last_index, size_before + bytes_max, records, &count);
+                rq_err r = read_segment(&w, first_index, last_index, size_before + bytes_max, records, &count);
                 if (r < 0) {
                         records->size = size_before;
                         return r;
                 }
                 if (count == before)
                         break; /* the next record doesn't fit any more */
+                first_index = w.index;
         }
         if (catalog->window.capacity > 4 * WINDOW_BYTES)
                 rq_buf_done(&catalog->window);

@@ -306,35 +306,26 @@ static void open_unit(log_place *p) {
         p->unit = (segment_unit) { .offset = p->offset, .first_index = p->last_index + 1 };
 }
 
-static void take_slice(log_place *p, rq_bytes slice, uint32_t count) {
+static void take_slice(log_place *p, rq_bytes slice, uint32_t count, const uint8_t *last) {
         if (p->slice_count == 0)
                 open_unit(p);
         p->slices[p->slice_count++] = slice;
         p->unit.record_bytes += (uint32_t) slice.size;
         p->unit.record_count += count;
-        p->last_index += count;
+        p->last_index = record_peek_index(last);
+        p->last_term = record_peek_term(last);
+        p->clock_us = record_peek_clock_us(last);
+        p->taken_bytes += slice.size;
 }
 
 static rq_err take_records(log_place *p, const log_write *write) {
         rq_bytes rest = rq_bytes_of(write->records.data + p->taken_bytes, write->records.size - p->taken_bytes);
-        uint64_t room = log_place_room(p);
-        if (rest.size <= room) {
-                take_slice(p, rest, (uint32_t) (write->last_index - p->last_index));
-                p->last_term = write->last_term;
-                p->clock_us = write->last_clock_us;
-                p->taken_bytes += rest.size;
-                return RQ_OK;
-        }
         uint32_t count;
         const uint8_t *last = NULL;
-        size_t size = fitting(rest, room, &count, &last);
-        if (count > 0) {
-                take_slice(p, rq_bytes_of(rest.data, size), count);
-                p->last_term = record_peek_term(last);
-                p->clock_us = record_peek_clock_us(last);
-                p->taken_bytes += size;
-        }
-        return begin_segment(p, record_peek_bytes(rest.data + size));
+        const size_t size = fitting(rest, log_place_room(p), &count, &last);
+        if (count > 0)
+                take_slice(p, rq_bytes_of(rest.data, size), count, last);
+        return size == rest.size ? RQ_OK : begin_segment(p, record_peek_bytes(rest.data + size));
 }
 
 rq_err log_place_add(log_place *p, const log_write *write) {

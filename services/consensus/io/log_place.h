@@ -33,7 +33,6 @@ typedef struct log_write {
          * they replace it from there on. */
         uint64_t first_index, last_index;
         uint64_t previous_term;   /* of the entry before first_index */
-        uint64_t last_term, last_clock_us; /* of the last entry */
         rq_bytes records;         /* borrowed until it is reported */
         uint64_t drop_first_index, drop_bytes; /* this segment isn't needed any more; 0: none */
         bool renew;               /* log_place_renew() */

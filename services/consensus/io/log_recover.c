@@ -38,9 +38,9 @@ static void cut_runs(log_recovered *log, uint64_t index) {
         log->last_term = log->run_count > 0 ? log->runs[log->run_count - 1].term : log->base_term;
 }
 
-static uint64_t term_before(const log_recovered *log, uint64_t index) {
+uint64_t log_recovered_term_at(const log_recovered *log, uint64_t index) {
         for (size_t i = log->run_count; i > 0; i--)
-                if (log->runs[i - 1].first_index < index)
+                if (log->runs[i - 1].first_index <= index)
                         return log->runs[i - 1].term;
         return log->base_term;
 }
@@ -55,7 +55,7 @@ static rq_err add_entry(log_recovered *log, const record_header *header, uint64_
                         log->runs = more;
                         log->run_capacity = capacity;
                 }
-                log->runs[log->run_count++] = (log_run) { .first_index = header->index, .term = header->term };
+                log->runs[log->run_count++] = (log_run) { .first_index = log->last_index + 1, .term = header->term };
         }
         log->runs[log->run_count - 1].uncommitted_bytes += uncommitted_bytes;
         log->last_index = header->index;
@@ -76,8 +76,8 @@ static rq_err add_unit(log_recovered *log, rq_bytes records, const segment_unit 
                 rq_err r = record_decode(rq_bytes_of(records.data + at, records.size - at), &header, &body);
                 if (r == RQ_EVERSION)
                         return problem_at(problem, segment_first, unit->offset, r, "an entry of a newer version");
-                if (r < 0 || header.index != log->last_index + 1 || header.term < log->last_term || header.term == 0 ||
-                    !rq_uuid_equal(&header.database_id, database_id))
+                if (r < 0 || record_previous_index(&header) != log->last_index || header.term < log->last_term ||
+                    header.term == 0 || !rq_uuid_equal(&header.database_id, database_id))
                         return problem_at(problem, segment_first, unit->offset, RQ_ECORRUPT,
                                           "an entry that doesn't fit the one before it");
                 if (header.kind == RECORD_CONFIGURATION && body.size > SEGMENT_CONFIGURATION_MAX)
@@ -113,8 +113,8 @@ static rq_err check_segment(const log_recovered *log, const segment_header *head
         if (first_index > log->last_index + 1)
                 return problem_at(problem, first_index, 0, RQ_ECORRUPT, "entries before it are missing");
         const log_configuration found = log_configurations_at(&log->configurations, header->previous_index);
-        if (header->previous_term != term_before(log, first_index) || header->configuration.index != found.index ||
-            !rq_bytes_equal(header->configuration.body, found.body))
+        if (header->previous_term != log_recovered_term_at(log, first_index - 1) ||
+            header->configuration.index != found.index || !rq_bytes_equal(header->configuration.body, found.body))
                 return problem_at(problem, first_index, 0, RQ_ECORRUPT, "it doesn't continue the segment before it");
         return RQ_OK;
 }
@@ -192,8 +192,7 @@ static void list_one(void *arg, const char *name) {
                 list->err = rq_buf_append(&list->indexes, &index, sizeof index);
 }
 
-/* Lists the first indexes of all segments, ascending. */
-static rq_err list_segments(const log_io *io, int dir_fd, rq_buf *ret_indexes) {
+rq_err log_list_segments(const log_io *io, int dir_fd, rq_buf *ret_indexes) {
         listing list = {0};
         if (io->list(io->arg, dir_fd, list_one, &list) != 0)
                 list.err = rq_err_from_errno(errno);
@@ -262,7 +261,7 @@ rq_err log_recover(const log_io *io, int dir_fd, const rq_uuid *database_id, uin
 
         /* The run before may have died between a rename and its sync: no promise
          * may rest on a name that a power cut takes back. */
-        rq_err r = io->fsync(io->arg, dir_fd) == 0 ? list_segments(io, dir_fd, &list) : RQ_EIO;
+        rq_err r = io->fsync(io->arg, dir_fd) == 0 ? log_list_segments(io, dir_fd, &list) : RQ_EIO;
         size_t count = list.size / sizeof(uint64_t);
         for (size_t i = 0; r >= 0 && i < count; i++) {
                 char name[SEGMENT_NAME_BYTES];

@@ -33,6 +33,12 @@ rq_err log_recover(const log_io *io, int dir_fd, const rq_uuid *database_id, uin
                    log_recovered *ret_log, rq_buf *problem);
 void log_recovered_done(log_recovered *log); /* frees all but what was taken out of it */
 
+/* index: from the base to the last one. */
+uint64_t log_recovered_term_at(const log_recovered *log, uint64_t index);
+
+/* The first indexes of all segments, as u64, ascending. Errors: RQ_ENOMEM, RQ_EIO and the like. */
+rq_err log_list_segments(const log_io *io, int dir_fd, rq_buf *ret_indexes);
+
 /* Scans one segment, from its bytes alone, and adds its entries to log. log_recover() does this
  * with each file. next_first_index: that of the segment behind it; 0: it is the last one. Errors:
  * as above. */

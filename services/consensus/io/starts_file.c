@@ -89,7 +89,8 @@ rq_err starts_file_absolve(const log_io *io, int dir_fd) {
         if (r < 0)
                 return r;
         file.is_old_copy = file.set_aside = false;
-        file.seen_count = 0;
+        for (uint32_t i = 0; i < file.seen_count; i++)
+                file.seen[i] = (starts_seen) { .disk_uuid = file.seen[i].disk_uuid, .level = file.seen[i].level };
         file.join[0] = '\0';
         return starts_file_store(io, dir_fd, &file);
 }

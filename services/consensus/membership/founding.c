@@ -238,10 +238,7 @@ static rq_err append_first_entry(const log_io *io, int dir_fd, const rq_uuid *da
                 .end_offset = log->end_offset, .end_crc = log->end_crc, .segment_bytes = FIRST_SEGMENT_BYTES,
                 .no_thread = true,
         };
-        const log_write write = {
-                .first_index = 1, .last_index = 1, .last_term = FOUNDING_TERM,
-                .last_clock_us = record_peek_clock_us(record.data), .records = record,
-        };
+        const log_write write = { .first_index = 1, .last_index = 1, .records = record };
         RQ_CLEANUP(log_place_close) log_place place = { .fd = -1 };
         rq_err r = log_place_open(&options, &place);
         if (r < 0)

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "base/clock.h"
+#include "index_jump.h"
 #include "log/log_fields.h"
-#include "membership/recovery.h"
 
 enum { DEFERRED_ELECTIONS = 20 }; /* a longer log may end in an older term, and then never wins */
 
@@ -16,9 +16,6 @@ struct late_node {
 };
 
 static const raft_trail *trail_of(const node_context *node) { return raft_trail_of(node_raft(node)); }
-
-/* The term in which the latest recovery up to this term began; 0: there was none. */
-static raft_term recovery_term(raft_term term) { return term - term % RECOVERY_TERMS; }
 
 static bool was_recovered(const node_context *node) {
         return !rq_uuid_equal(&node->cluster_id, &node->identity.database_id);
@@ -83,7 +80,7 @@ bool late_node_refuses_append(struct late_node *l, const raft_message *message, 
                 /* A later leader of the old cluster had all committed entries, so those that it lacked were not. */
                 if (term > raft_trail_last_term(trail) && term < recovery_term(message->term))
                         return false;
-                index++;
+                index = record_peek_previous_index(records.data + at) + 1;
                 if (index > trail->base_index && index <= trail->last && raft_trail_term_at(trail, index) != term)
                         overwrites = true;
         }

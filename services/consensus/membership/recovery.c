@@ -11,6 +11,7 @@
 #include "base/address.h"
 #include "base/cleanup.h"
 #include "base/edit_distance.h"
+#include "index_jump.h"
 #include "io/starts_file.h"
 #include "log/log.h"
 #include "membership/left_behind.h"
@@ -178,10 +179,10 @@ rq_err recovery_open(const log_io *io, int dir_fd, const char *dir_path, foundin
         return founding_open(io, dir_fd, dir_path, &config, ret_founding); /* says what is damaged */
 }
 
-rq_err recovery_store(const log_io *io, int dir_fd, const char *dir_path, const founding *f,
+rq_err recovery_store(const log_io *io, int dir_fd, const char *dir_path, const founding *f, uint64_t last_index,
                       const rq_uuid *cluster_id, rq_bytes members) {
         RQ_CLEANUP(cluster_file_done)
-        cluster_file file = { .cluster_id = *cluster_id, .previous_id = f->cluster_id, .index = f->log.last_index };
+        cluster_file file = { .cluster_id = *cluster_id, .previous_id = f->cluster_id, .index = last_index };
         rq_err r = starts_file_absolve(io, dir_fd); /* first: without the rest it is told again what it was */
         if (r < 0)
                 return rq_log_error(r, "Cannot write %s/" STARTS_NAME, dir_path);
@@ -224,8 +225,7 @@ static bool has_heard_of(const log_io *io, int dir_fd, const rq_uuid *cluster_id
  * (docs/internals/membership.md#recovery). */
 static rq_err skip_terms(founding *f) {
         hardstate state = f->hardstate;
-        /* Round, so that all nodes come to the same. */
-        state.term = ((state.term + RECOVERY_TERMS / 2) / RECOVERY_TERMS + 1) * RECOVERY_TERMS;
+        state.term = recovery_next_term(state.term);
         state.vote = 0;
         return hardstate_write(&f->hardstate_file, &state);
 }
@@ -254,7 +254,7 @@ static rq_err by_text(const log_io *io, int dir_fd, const char *dir_path, rq_byt
         r = skip_terms(&f); /* first: to do it twice does no harm */
         if (r < 0)
                 return rq_log_error(r, "Cannot write %s/" HARDSTATE_NAME, dir_path);
-        r = recovery_store(io, dir_fd, dir_path, &f, &id, rq_buf_bytes(&encoded));
+        r = recovery_store(io, dir_fd, dir_path, &f, f.log.last_index, &id, rq_buf_bytes(&encoded));
         if (r >= 0)
                 rq_log_warning("Node recovered successfully using raft/" PEERS_NAME
                                ": cluster %s of %u members, log up to index %" PRIu64

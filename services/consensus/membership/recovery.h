@@ -1,5 +1,5 @@
-/* Lets a cluster that has lost its quorum go on with the members that are left. The log stays what
- * it is. Only the list of members is set anew, in the cluster file (io/cluster_file.h), with a new
+/* Lets a cluster that has lost its quorum go on with the members that are left. The list of
+ * members is replaced, in the cluster file (io/cluster_file.h), with a new
  * cluster id. So the members that were left behind are strangers from then on, and can't outvote
  * anybody (hazard 33). That file is written last, and in one piece; a second attempt finds it
  * done.
@@ -11,12 +11,10 @@
 
 #include "membership/founding.h"
 
-enum { RECOVERY_TERMS = 1000000 }; /* a recovery by peers.json raises the term to a multiple of this */
-
 /* The two steps of both ways. The first reads the directory of a full node that was in a cluster. The second makes the
- * encoded members its cluster. Errors are logged. */
+ * encoded members its cluster after that index. Errors are logged. */
 rq_err recovery_open(const log_io *io, int dir_fd, const char *dir_path, founding *ret_founding);
-rq_err recovery_store(const log_io *io, int dir_fd, const char *dir_path, const founding *f,
+rq_err recovery_store(const log_io *io, int dir_fd, const char *dir_path, const founding *f, uint64_t last_index,
                       const rq_uuid *cluster_id, rq_bytes members);
 
 /* Looks for ../raft/peers.json, seen from the folder, and does what it says. Then it renames the

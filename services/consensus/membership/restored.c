@@ -9,6 +9,17 @@
 #include "io/hardstate.h"
 #include "log/log.h"
 
+rq_err restored_store(const log_io *io, int dir_fd, const rq_uuid *database_id, uint64_t last_index, uint64_t term) {
+        uint8_t out[RESTORED_BYTES] = {0};
+        rq_put_u32(out, RESTORED_MAGIC);
+        rq_put_u16(out + 4, RESTORED_VERSION);
+        memcpy(out + 8, database_id->bytes, RQ_UUID_BYTES);
+        rq_put_u64(out + 24, last_index);
+        rq_put_u64(out + 32, term);
+        rq_put_u32(out + RESTORED_BYTES - 4, rq_crc32c(0, out, RESTORED_BYTES - 4));
+        return log_io_replace(io, dir_fd, RESTORED_NAME, rq_bytes_of(out, sizeof out));
+}
+
 static rq_err load(const log_io *io, int dir_fd, rq_uuid *ret_database_id, hardstate *ret_state) {
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
         rq_err r = log_io_load(io, dir_fd, RESTORED_NAME, RESTORED_BYTES, &content);

@@ -69,6 +69,7 @@ typedef struct raft_entry {
         raft_term term;                          /* RAFT_EV_PROPOSE: ignored */
         uint32_t bytes;
         const raft_configuration *configuration; /* NULL unless it is one; copied */
+        uint64_t skipped;                        /* unused indexes before it, which it takes along with its own */
 } raft_entry;
 
 typedef enum raft_event_type {
@@ -125,7 +126,7 @@ typedef struct raft_output {
         raft_term appended_term;
         /* NULL: the no-op of a term. Else a configuration, borrowed until the next step. */
         const raft_configuration *appended_configuration;
-        raft_index proposed_first;             /* PROPOSE: place of the entries that were taken, */
+        raft_index proposed_first;             /* PROPOSE: first index of the entries that were taken, */
         uint32_t proposed_count;               /* which are the first so many of the event */
         uint64_t read_round;                   /* READ: the round to wait for; 0: ready at once, at ... */
         raft_index read_index;                 /* ... this index (a lease holds) */
@@ -193,8 +194,11 @@ uint64_t raft_deadline_us(const raft *r);
  * bytes_max: of its entries, one may be larger. Stays until raft_append_sent(). */
 bool raft_next_append(const raft *r, raft_id to, raft_message *ret_message, uint32_t *ret_count_max,
                       uint64_t *ret_bytes_max);
-/* It is on its way with so many entries. */
-void raft_append_sent(raft *r, raft_id to, uint32_t count, uint64_t bytes, uint64_t now_us);
+/* It is on its way, with entries that take so many indexes. */
+void raft_append_sent(raft *r, raft_id to, uint64_t count, uint64_t bytes, uint64_t now_us);
+
+/* If this node becomes the leader, the first entry of its term skips so many indexes. */
+void raft_set_first_skipped(raft *r, uint64_t skipped);
 
 /* A learner that is to stay one needs less contact (raft_pace.c). interval_us: the time that it wants between idle
  * heartbeats; 0: the usual. The leader forgets this when the link breaks, so say it with each reply. */

@@ -7,15 +7,25 @@
 
 static bool entries_are_valid(const raft_message *m, const raft_entry *entries) {
         raft_term term = m->append.previous_term;
+        raft_index index = m->append.previous_index;
         for (uint32_t i = 0; i < m->append.count; i++) {
+                if (entries[i].skipped >= UINT64_MAX - index)
+                        return false;
+                index += entries[i].skipped + 1;
                 if (entries[i].term == 0 || entries[i].term < term || entries[i].term > m->term)
                         return false;
                 if (entries[i].configuration != NULL && !raft_members_are_valid(entries[i].configuration))
                         return false;
                 term = entries[i].term;
         }
-        return m->append.previous_term <= m->term && (m->append.previous_index != 0 || m->append.previous_term == 0)
-            && m->append.previous_index <= UINT64_MAX - m->append.count;
+        return m->append.previous_term <= m->term && (m->append.previous_index != 0 || m->append.previous_term == 0);
+}
+
+static raft_index last_index_of(const raft_message *m, const raft_entry *entries) {
+        raft_index index = m->append.previous_index;
+        for (uint32_t i = 0; i < m->append.count; i++)
+                index += entries[i].skipped + 1;
+        return index;
 }
 
 /* What a leader of this term proves by this message; nothing is changed.
@@ -39,12 +49,14 @@ rq_err raft_judge_append(const raft *r, const raft_message *m, const raft_entry 
                 return RQ_OK;
         }
         /* What was dropped from the log is committed: it isn't appended again. */
-        if (previous < t->base_index)
-                v.skip = (uint32_t) raft_min(t->base_index - previous, m->append.count);
-        while (v.skip < m->append.count && raft_trail_term_at(t, previous + 1 + v.skip) == entries[v.skip].term)
-                v.skip++;
+        for (; v.skip < m->append.count; v.skip++) {
+                const raft_index index = previous + 1 + entries[v.skip].skipped;
+                if (index > t->base_index && raft_trail_term_at(t, index) != entries[v.skip].term)
+                        break;
+                previous = index;
+        }
         if (v.skip < m->append.count) {
-                v.first = previous + 1 + v.skip;
+                v.first = previous + 1;
                 /* Only here, at a proven conflict, is anything truncated. */
                 if (v.first <= settled)
                         return RQ_EPROTO;
@@ -104,7 +116,7 @@ static void take(raft *r, const raft_message *m, const raft_entry *entries, cons
         learn_commit(r, m->append.commit);
         for (uint32_t i = v->skip; i < m->append.count; i++) {
                 raft_index committed = raft_max(r->commit, raft_min(m->append.commit, r->trail.last));
-                rq_err e = raft_trail_append(&r->trail, entries[i].term, entries[i].bytes, committed);
+                rq_err e = raft_trail_jump(&r->trail, entries[i].term, entries[i].skipped, entries[i].bytes, committed);
                 assert(e == RQ_OK);
                 (void) e;
                 if (entries[i].configuration != NULL)
@@ -142,7 +154,7 @@ void raft_on_append(raft *r, const raft_message *m, const raft_entry *entries, c
                         return; /* as if it was lost */
                 take(r, m, entries, v);
         }
-        raft_index proven = m->append.previous_index + m->append.count;
+        raft_index proven = last_index_of(m, entries);
         r->verified = raft_max(r->verified, proven);
         learn_commit(r, m->append.commit);
         r->ack_due = true;

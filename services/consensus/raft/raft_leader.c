@@ -5,8 +5,11 @@
 #include "raft/raft_members.h"
 #include "raft/raft_state.h"
 
+void raft_set_first_skipped(raft *r, uint64_t skipped) { r->first_skipped = skipped; }
+
 static rq_err append_own(raft *r, const raft_configuration *c) {
-        rq_err e = raft_trail_append(&r->trail, r->term, 0, r->commit);
+        const raft_index first = r->trail.last + 1;
+        rq_err e = raft_trail_jump(&r->trail, r->term, c == NULL ? r->first_skipped : 0, 0, r->commit);
         if (e < 0)
                 return e;
         r->accepted_term = r->term;
@@ -15,11 +18,12 @@ static rq_err append_own(raft *r, const raft_configuration *c) {
         if (c != NULL)
                 raft_history_add(r, r->trail.last, c);
         r->out->appended_configuration = c == NULL ? NULL : raft_configuration_in_use(r);
-        raft_persist_entries(r, r->trail.last);
+        raft_persist_entries(r, first);
         return RQ_OK;
 }
 
 rq_err raft_become_leader(raft *r) {
+        const raft_index next = r->trail.last + 1;
         /* Thesis 6.4 and 3.6.2: without an entry of its own term a leader knows
          * neither what is committed nor may it commit what it found. */
         rq_err e = append_own(r, NULL);
@@ -38,7 +42,7 @@ rq_err raft_become_leader(raft *r) {
                 if (p->id == 0)
                         continue;
                 raft_progress_begin(r, p);
-                p->next = r->term_first;
+                p->next = next;
                 raft_progress_check_base(r, p);
         }
         r->out->state_changed = true;
@@ -60,7 +64,7 @@ rq_err raft_append_proposals(raft *r, const raft_entry *entries, uint32_t count)
                         break;
                 if (!raft_trail_has_room(&r->trail, r->commit))
                         break;
-                if (raft_trail_append(&r->trail, r->term, entries[taken].bytes, r->commit) < 0)
+                if (raft_trail_jump(&r->trail, r->term, entries[taken].skipped, entries[taken].bytes, r->commit) < 0)
                         break;
         }
         if (taken == 0)

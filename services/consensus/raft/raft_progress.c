@@ -204,7 +204,7 @@ bool raft_next_append(const raft *r, raft_id to, raft_message *ret_message, uint
         return true;
 }
 
-void raft_append_sent(raft *r, raft_id to, uint32_t count, uint64_t bytes, uint64_t now_us) {
+void raft_append_sent(raft *r, raft_id to, uint64_t count, uint64_t bytes, uint64_t now_us) {
         raft_peer *p = raft_peer_of(r, to);
         if (r->role != RAFT_LEADER || p == NULL || p->state == RAFT_SNAPSHOT)
                 return;

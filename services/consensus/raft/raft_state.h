@@ -112,7 +112,8 @@ struct raft {
         bool ack_due;
         raft_index ack_index, acknowledged;
 
-        raft_index term_first;         /* leader: the no-op of its term */
+        raft_index term_first;         /* leader: the first entry of its term */
+        uint64_t first_skipped;        /* raft_set_first_skipped() */
         uint64_t heartbeat_deadline_us;
         uint64_t grace_us;             /* leader: silence counts from here on */
         raft_id transfer_to;

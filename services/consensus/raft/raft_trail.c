@@ -73,6 +73,15 @@ rq_err raft_trail_append(raft_trail *t, raft_term term, uint32_t bytes, raft_ind
         return RQ_OK;
 }
 
+rq_err raft_trail_jump(raft_trail *t, raft_term term, uint64_t skipped, uint32_t bytes, raft_index committed) {
+        const rq_err r = raft_trail_append(t, term, bytes, committed);
+        if (r < 0 || skipped == 0)
+                return r;
+        t->lump_bytes = t->bytes = raft_trail_bytes_behind(t, committed);
+        t->lump_last = t->last += skipped;
+        return RQ_OK;
+}
+
 void raft_trail_compact(raft_trail *t, raft_index index) {
         raft_term term = raft_trail_term_at(t, index);
         assert(index >= t->base_index && index <= t->last);

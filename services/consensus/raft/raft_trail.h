@@ -50,6 +50,10 @@ raft_run *raft_trail_give_runs(raft_trail *t, raft_run *memory, uint32_t capacit
  * Errors: RQ_EFULL (no room for a run), RQ_EINVAL (term falls, or no entry). */
 rq_err raft_trail_restore(raft_trail *t, raft_term term, raft_index last, uint64_t bytes);
 
+/* Like raft_trail_append(), for an entry at last + 1 + skipped. The skipped indexes have its term. If there are any,
+ * the whole tail becomes the lump. */
+rq_err raft_trail_jump(raft_trail *t, raft_term term, uint64_t skipped, uint32_t bytes, raft_index committed);
+
 /* One entry at last + 1. committed: what needn't be accounted any more. If the
  * tail has no place left, all that is in it becomes the lump.
  * Errors: RQ_EFULL (runs; nothing changed). term must not fall. */

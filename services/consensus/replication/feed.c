@@ -59,7 +59,8 @@ static rq_err send_batch(node_context *node, ipc_link *link, const driver_batch 
                 space += pieces[i].size;
         }
         ipc_link_commit(link, IPC_COMMITTED, 0, body_bytes, bytes);
-        driver_batch_sent(node->driver, count, bytes);
+        const uint8_t *last = piece_count > 0 ? records_last(pieces[piece_count - 1]) : NULL;
+        driver_batch_sent(node->driver, last != NULL ? record_peek_index(last) - batch->previous : 0, bytes);
         return RQ_OK;
 }
 

@@ -128,7 +128,7 @@ static rq_err send_from_memory(struct replication *rep, driver_append *append) {
         append->message.append.count = pieces.entry_count;
         rq_err r = send_records(rep, &append->message, pieces.v, pieces.count);
         if (r >= 0)
-                driver_append_sent(rep->node->driver, append->message.to, pieces.entry_count, pieces.bytes,
+                driver_append_sent(rep->node->driver, append->message.to, pieces.index_count, pieces.bytes,
                                    rq_clock_mono_us());
         return r;
 }
@@ -157,7 +157,9 @@ static rq_err send_from_disk(struct replication *rep, driver_append *append) {
         append->message.append.count = count;
         r = send_records(rep, &append->message, &records, 1);
         if (r >= 0)
-                driver_append_sent(rep->node->driver, append->message.to, count, records.size, rq_clock_mono_us());
+                driver_append_sent(rep->node->driver, append->message.to,
+                                   record_peek_index(records_last(records)) + 1 - append->first, records.size,
+                                   rq_clock_mono_us());
         storage_end_reading(rep->storage);
         return r;
 }
@@ -222,6 +224,9 @@ static void step(void *arg) {
         stages_advance(rep->stages);
         send_all(rep);
         storage_write(rep->storage, &plan);
+        if (plan.missed_jump)
+                rq_log_warning("The recovered cluster reuses the log indexes of lost writes, because a member runs a "
+                               "version before 0.7. Make all consumers of change streams reread their tables");
         if (plan.membership_changed)
                 roster_update(rep->roster);
         rep->node->state_dirty |= plan.state_changed || plan.membership_changed;

@@ -69,6 +69,7 @@ static rq_err make_driver(struct directory *d, const founding *f) {
                 .base_membership = base.body,
                 .base_membership_index = base.index,
                 .members_known = f->cluster.members.size > 0 ? f->cluster.index : 0,
+                .was_recovered = !rq_uuid_equal(&f->cluster_id, &f->identity.database_id) && !d->node->o.config.offline,
                 .last_index = f->log.last_index,
                 .database_id = f->identity.database_id,
                 .clock_us = entry_clock_us(f),

@@ -129,7 +129,7 @@ static rq_err send_records(struct shipping *s, raft_index last) {
         const size_t size = rq__log_records__pack(&body, packed);
         r = ipc_link_send(s->link, IPC_LOG_RECORDS, 0, rq_bytes_of(packed, size), records);
         if (r >= 0) {
-                s->next += count;
+                s->next = record_peek_index(records_last(records)) + 1;
                 s->sent_bytes += records.size;
         }
         storage_end_reading(s->storage);

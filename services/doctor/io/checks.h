@@ -69,6 +69,7 @@ void check_data(findings *f, const rq_config *config);
 
 /* On a stopped node: do the pages of its databases match their checksums? It reads all of them. */
 void check_pages(findings *f, const rq_config *config);
+void check_log(findings *f, const rq_config *config); /* of a stopped node */
 
 /* Dates, keys and modes of the files that the flags name; and whether the node, if it runs, uses them. */
 void check_certificates(findings *f, const rq_config *config, const json_t *status);

@@ -181,13 +181,6 @@ static bool is_foreign(const exchange *ex, uint64_t index) {
         return lost != 0 && index > lost && index <= ex->op->took_name_index && !ex->params.has_branch;
 }
 
-/* Whether no node of this cluster can have given out the position, as when the database was moved here. Waiting for it
- * would skip all changes before it. A lagging node is no such case: it has first caught up with the leader. */
-static bool was_never_reached(const exchange *ex, uint64_t index) {
-        const uint64_t committed = ex->op->committed_index;
-        return committed != 0 && index > committed + 1 && index - 1 > ex->params.min_index && !ex->params.has_branch;
-}
-
 /* A database's number is the index of the entry that created it. from=1 asks for everything, and resumes nothing. */
 static bool predates_database(const exchange *ex, uint64_t index) { return index > 1 && index <= ex->params.database; }
 
@@ -315,6 +308,8 @@ static void on_min_index(exchange *ex, unsigned status, rq_bytes result) {
         else if (ex->op->error == ERROR_WRONG_EPOCH)
                 refuse(ex, other_epoch, "min_index is of another epoch: the cluster was recovered by force, and may "
                                         "have lost changes. Reread the tables, and start a new stream", 0);
+        else if (ex->op->error == ERROR_GONE)
+                refuse(ex, dropped, "min_index: " INDEX_GAP_TEXT ". Reread the tables, and start a new stream", 0);
         else
                 refuse(ex, behind, "this node has not reached min_index: ask another one", 0);
 }
@@ -341,6 +336,8 @@ static rq_err on_reply(exchange *ex, ipc_link *link, const ipc_frame *frame) {
                 pass_refusal(ex, frame->payload);
         else if (m->outcome == RQ__CHANGES__OUTCOME__NO_DATABASE)
                 refuse(ex, no_database, DROPPED_TEXT, 0);
+        else if (m->is_lost)
+                refuse(ex, dropped, INDEX_GAP_TEXT ". Reread the tables, and start a new stream", m->oldest_index);
         else if (m->damaged && !r->begun)
                 refuse(ex, damaged, "the database is damaged on this node. " DAMAGE_ADVICE, 0);
         else if (m->outcome == RQ__CHANGES__OUTCOME__RETRY)
@@ -567,11 +564,6 @@ static void read_changes(exchange *ex) {
         if (is_foreign(ex, r->next_index)) {
                 refuse(ex, dropped, "another database had this name at that position: reread the tables, and start a "
                                     "new stream", ex->op->took_name_index + 1);
-                return;
-        }
-        if (was_never_reached(ex, r->next_index)) {
-                refuse(ex, dropped, "this position is beyond the cluster's log, so it is from another cluster: reread "
-                                    "the tables, and start a new stream", 0);
                 return;
         }
         if (!share_take(ex, RESOURCE_CHANGE_READERS, &ex->holds.slot, 1)) {

@@ -181,6 +181,8 @@
             MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
         ROW(clock_confirm,           "/clock/confirm",        EXACT,  POST,                         \
             MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
+        ROW(log_jump,                "/log/jump",             EXACT,  POST,                         \
+            MAY(ALL),                    CLUSTER(ALL),            TEXT, BODY_NONE, NOTHING)         \
         ROW(drain,                   "/drain",                EXACT,  GET | POST | DELETE,          \
             MAY(LEADER_OPS),             CLUSTER(LEADER_OPS),     TEXT, BODY_NONE, STORE)           \
         ROW(comparison,              "/consistency",          EXACT,  GET,                          \

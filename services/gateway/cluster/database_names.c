@@ -190,15 +190,9 @@ static bool may_need_no_leader(const exchange *ex) {
                (d->is_set && read_level_resolve(d->level, false, ex->gw->node.role) == READ_NONE);
 }
 
-static void on_read_linearizably(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
-        if (refusal == NULL)
-                ex->op->committed_index = catalog->index;
-        on_confirmed(ex, refusal, catalog);
-}
-
 void database_confirm(exchange *ex, database_resolved *done) {
         ex->op->on_resolved = done;
-        catalog_read(ex, ex->database_name.text, READ_LINEARIZABLE, on_read_linearizably);
+        catalog_read(ex, ex->database_name.text, READ_LINEARIZABLE, on_confirmed);
 }
 
 bool database_may_be_unknown(const gateway *gw) { return leader_is_known(gw) || !gw->access_copy.was_confirmed; }

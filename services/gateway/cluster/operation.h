@@ -90,7 +90,6 @@ struct operation {
         uint64_t size_limit;    /* of its database, if the catalog was read for this request; 0: none */
         bool is_read_only;      /* likewise */
         uint64_t lost_name_index, took_name_index; /* likewise, as in CatalogEntry */
-        uint64_t committed_index; /* no later entry was committed when the request came; 0: the leader wasn't asked */
 
         exchange *call;         /* the slot of its latest call (session/calls.h), which may have been reused since */
 

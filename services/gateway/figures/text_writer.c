@@ -46,7 +46,7 @@ static const char *put_labels(text_writer *w, const figure_labels *labels) {
 /* Most figures are whole numbers, and there are many: printf() would take most of the time of an answer. */
 static void put_number(text_writer *w, double value) {
         char text[40], *p = text + sizeof text;
-        if (value >= 0 && value < 1e15 && value == (double) (uint64_t) value) {
+        if (value >= 0 && value < 0x1p53 && value == (double) (uint64_t) value) {
                 uint64_t left = (uint64_t) value;
                 *--p = '\0';
                 *--p = '\n';

@@ -240,6 +240,19 @@ static void warn(const loading *l) {
                 session_warning(s, "the file has no settings for the default database. Check rqctl foreign-keys");
 }
 
+/* Consumers may hold positions from the archive's cluster, which this log must never reach. */
+static bool pass_old_positions(loading *l) {
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        session *s = &l->control->s;
+        http_send(&s->http, &(http_request) { .method = "POST", .path = rq_bytes_text("log/jump") }, &answer);
+        if (answer.status == 404 || answer.error == ERROR_UPGRADE_PENDING)
+                session_warning(s, "a member runs a version before 0.7, so the cluster may reuse the log indexes of "
+                                   "the archive's cluster. Make all consumers of change streams reread their tables");
+        else if (answer.status != 200)
+                session_refused(s, &answer, false);
+        return !s->failed;
+}
+
 static void load_all(loading *l) {
         control *c = l->control;
         const archive *a = &l->file.scan.content;
@@ -282,7 +295,7 @@ static void load_single(loading *l) {
 void control_load_all(control *c, int count, char **words) {
         RQ_CLEANUP(loading_done) loading l = { .control = c, .file.progress.is_quiet = c->s.json_errors,
                                                .file.scan.content.is_single = c->access.with_access };
-        if (!prepare(&l, words[count - 1]))
+        if (!prepare(&l, words[count - 1]) || !pass_old_positions(&l))
                 c->s.failed = true;
         else if (c->access.with_access)
                 load_single(&l);

@@ -380,7 +380,9 @@ static rq_err read_record(const applier *a, rq_bytes bytes, const store_state *s
         rq_err r = record_decode(bytes, &rec.header, &rec.body);
         if (r < 0)
                 return r == RQ_EAGAIN ? RQ_EPROTO : r;
-        if (rec.header.index != state->index + 1 && (!a->options.named || rec.header.index <= state->index))
+        /* After a recovery, a jump may begin before the last entries of a database, which the log has lost. */
+        if (rec.header.index <= state->index ||
+            (!a->options.named && record_previous_index(&rec.header) > state->index))
                 return RQ_EPROTO;
         if (!rq_uuid_is_zero(&state->database_id) && !rq_uuid_equal(&state->database_id, &rec.header.database_id))
                 return RQ_EDIVERGED;
@@ -398,7 +400,6 @@ static rq_err read_record(const applier *a, rq_bytes bytes, const store_state *s
 
 static void advance(const applier *a, batch *b, const record *rec, const entry_outcome *outcome) {
         store_state *state = &b->next;
-        const uint64_t idle_entries = state->idle_entries + (rec->header.index - state->index);
         const bool marked = outcome_mark_is_due(rec->header.index, rec->header.clock_us, state->clock_us);
         if ((rec->header.kind == RECORD_SQL && outcome->changes != CHANGES_DELIVERED) ||
             rec->header.kind == RECORD_LOAD_CHUNK)
@@ -407,7 +408,7 @@ static void advance(const applier *a, batch *b, const record *rec, const entry_o
             (record_is_marker(&rec->header) && !a->options.named && marker_outcome(&rec->header) != MARKER_NO_CHANGE))
                 state->idle_entries = 0;
         else
-                state->idle_entries = idle_entries < UINT32_MAX ? (uint32_t) idle_entries : UINT32_MAX;
+                state->idle_entries += rec->header.index - state->index;
         state->index = rec->header.index;
         state->term = rec->header.term;
         state->clock_us = rec->header.clock_us;
@@ -818,8 +819,7 @@ rq_err applier_empty_wal(applier *a, bool *ret_made) {
 }
 
 static uint64_t next_index(const applier *a, rq_bytes records) {
-        const bool has_gap = a->options.named && records.size >= RECORD_HEADER_BYTES;
-        return has_gap ? record_peek_index(records.data) : a->state.index + 1;
+        return records.size >= RECORD_HEADER_BYTES ? record_peek_index(records.data) : a->state.index + 1;
 }
 
 /* To be called after each try. Finds out whether the entry needs more disk than there is, where others would find
@@ -881,7 +881,7 @@ rq_err applier_run(applier *a, rq_bytes records, applier_wanted wanted, void *wa
         const uint64_t next = next_index(a, records);
         if (still_lacks_room(a, next))
                 return RQ_ENOSPC;
-        if (next > a->state.index + 1)
+        if (a->options.named && next > a->state.index + 1)
                 history_skip_to(files_history(a->files), next - 1);
         /* An entry may fail as only a broken machine makes it fail. Then it is tried again by itself, before the
          * other nodes are asked what they made of it. */

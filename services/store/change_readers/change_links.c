@@ -32,6 +32,7 @@ typedef struct asker {
         ipc_link *link; /* NULL: it has gone */
         uint64_t request_id;
         change_reader reader;     /* its ask is NULL once it has ended: the rest is the response */
+        change_cursor from;       /* as it was asked */
         Rq__ChangesRead *message; /* until a single database starts the ask; NULL for JSON */
         Rq__Changes body;
         rq_buf lines;
@@ -81,6 +82,22 @@ static Rq__Changes__Outcome outcome_for(const asker *to) {
                                         : RQ__CHANGES__OUTCOME__READ;
 }
 
+/* The jump may have come while the ask waited, so this is checked last. The router is never behind what was read. */
+static bool refuse_lost_position(const change_links *n, asker *to) {
+        const database_catalog *catalog = router_catalog(n->store->router);
+        const change_ask *ask = to->reader.ask;
+        const index_gap *gap = index_gaps_find_position(&catalog->gaps, to->from.index, to->from.sequence);
+        if (gap == NULL || ask->newest || ask->of_branch)
+                return false;
+        to->body.outcome = RQ__CHANGES__OUTCOME__GONE;
+        to->body.is_lost = true;
+        to->body.next_index = to->from.index;
+        to->body.next_sequence = to->from.sequence;
+        to->body.oldest_index = ask->span.oldest > gap->after ? ask->span.oldest : gap->after + 1;
+        to->body.applied_index = catalog->index;
+        return true;
+}
+
 static rq_err prepare_response(const change_links *n, asker *to, const store_state *at) {
         change_ask *ask = to->reader.ask;
         Rq__Changes *body = &to->body;
@@ -90,6 +107,8 @@ static rq_err prepare_response(const change_links *n, asker *to, const store_sta
                 body->outcome = RQ__CHANGES__OUTCOME__RETRY;
                 return RQ_OK;
         }
+        if (refuse_lost_position(n, to))
+                return ipc_link_role(to->link) == IPC_TOOL ? put_head(&to->lines, body) : RQ_OK;
         body->outcome = outcome_for(to);
         body->next_index = ask->from.index;
         body->next_sequence = ask->from.sequence;
@@ -187,7 +206,7 @@ static void on_merged_end(void *arg, change_reader *reader, const Rq__Changes *r
         to->body = *response;
         if (router_rights_are_stale(n->store->router, rq_buf_bytes(&reader->ask->rights)))
                 to->body.outcome = RQ__CHANGES__OUTCOME__RETRY;
-        else
+        else if (!refuse_lost_position(n, to))
                 to->lines = RQ_TAKE(reader->ask->lines, (rq_buf) {0});
         free_ask(to);
         send_or_wait(arg, to);
@@ -305,6 +324,7 @@ rq_err change_links_read(change_links *n, ipc_link *link, const ipc_frame *frame
                 asker_free(n, from);
                 return r;
         }
+        from->from = reader->ask->from;
         if (is_merged(from))
                 merged_readers_add(n->merged, reader, from->message);
         else

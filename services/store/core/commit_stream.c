@@ -33,7 +33,7 @@ commit_stream_verdict commit_stream_judge(commit_stream *s, const committed_batc
 
 rq_err commit_stream_check(const committed_batch *batch, rq_bytes records,
                            uint64_t *ret_last_term, uint64_t *ret_newest_clock_us, uint32_t *ret_level) {
-        uint64_t term = batch->previous_term, newest_clock_us = 0;
+        uint64_t term = batch->previous_term, newest_clock_us = 0, index = batch->first_index - 1;
         uint32_t level = 0;
         for (uint32_t i = 0; i < batch->count; i++) {
                 record_header header;
@@ -43,8 +43,9 @@ rq_err commit_stream_check(const committed_batch *batch, rq_bytes records,
                 if (r < 0)
                         return r;
                 size_t size = RECORD_HEADER_BYTES + (size_t) header.body_bytes;
-                if (header.index != batch->first_index + i || size > records.size)
+                if (record_previous_index(&header) != index || size > records.size)
                         return RQ_EPROTO;
+                index = header.index;
                 term = header.term;
                 if (newest_clock_us < header.clock_us)
                         newest_clock_us = header.clock_us;

@@ -68,7 +68,7 @@ static inline rq_err marker_append(rq_buf *out, const record_header *of, uint64_
                 .kind = of->kind == RECORD_CATALOG ? RECORD_CATALOG : RECORD_DATABASE,
                 .feature_level = of->feature_level, .index = of->index, .term = of->term, .clock_us = of->clock_us,
                 .database_id = of->database_id, .chunk_hash = outcome, .chunk_last = forks,
-                .chunk_group = of->chunk_group, .chunk_number = of->chunk_number,
+                .chunk_group = of->chunk_group, .chunk_number = of->chunk_number, .skipped = of->skipped,
         };
         record_header_encode(bytes, &h, (rq_bytes) {0});
         return rq_buf_append(out, bytes, sizeof bytes);

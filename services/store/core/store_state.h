@@ -40,7 +40,7 @@ typedef struct store_state {
         uint64_t changes_from;  /* changes of rows are kept from behind this entry on; 0: none are */
         bool history;           /* all nodes keep past states, and the changes of rows that an undo needs */
         foreign_keys_state foreign_keys;
-        uint32_t idle_entries;  /* the last so many can't have changed the content; files of version 0.1 say 0 */
+        uint64_t idle_entries;  /* the last so many indexes can't have changed the content; version 0.1 says 0 */
 } store_state;
 
 /* Whether the writer records changes of rows. */

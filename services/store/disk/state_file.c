@@ -66,8 +66,8 @@ void state_position_put(uint8_t p[static STATE_POSITION_BYTES], const store_stat
         rq_put_u64(p + 8, position->term);
         rq_put_u64(p + 16, position->clock_us);
         rq_put_u64(p + 24, position->outcome_hash);
-        rq_put_u32(p + 32, position->feature_level);
-        rq_put_u32(p + 36, position->idle_entries);
+        rq_put_u32(p + 32, (uint32_t) (position->idle_entries >> 32) << 8 | (uint8_t) position->feature_level);
+        rq_put_u32(p + 36, (uint32_t) position->idle_entries);
         memcpy(p + 40, position->database_id.bytes, RQ_UUID_BYTES);
         rq_put_u64(p + 56, position->changes_from | (position->history ? HISTORY_BIT : 0) |
                                    bits_of(position->foreign_keys) | (position->follows_reset ? FOLLOWS_RESET_BIT : 0));
@@ -78,8 +78,8 @@ void state_position_get(const uint8_t p[static STATE_POSITION_BYTES], store_stat
         position->term = rq_get_u64(p + 8);
         position->clock_us = rq_get_u64(p + 16);
         position->outcome_hash = rq_get_u64(p + 24);
-        position->feature_level = rq_get_u32(p + 32);
-        position->idle_entries = rq_get_u32(p + 36);
+        position->feature_level = p[32];
+        position->idle_entries = (uint64_t) (rq_get_u32(p + 32) >> 8) << 32 | rq_get_u32(p + 36);
         memcpy(position->database_id.bytes, p + 40, RQ_UUID_BYTES);
         const uint64_t shared = rq_get_u64(p + 56);
         position->changes_from = shared & (FOLLOWS_RESET_BIT - 1);

@@ -28,7 +28,8 @@ typedef struct state_file {
 } state_file;
 
 /* Where the database stands, as the files of this folder have it: 0 index, 8 term, 16 clock, 24 hash,
- * 32 feature level, 36 idle entries, 40 database id, 56 entry from which on changes are kept. */
+ * 32 feature level, 33 and 36 idle entries (high and low part), 40 database id,
+ * 56 entry from which on changes are kept. */
 void state_position_put(uint8_t p[static STATE_POSITION_BYTES], const store_state *position);
 void state_position_get(const uint8_t p[static STATE_POSITION_BYTES], store_state *position);
 

@@ -12,12 +12,12 @@
 
 static rq_buf *queue_of(slot *s) { return s->spool != NULL ? spool_tail(s->spool) : &s->pending; }
 
-/* Notes a record for the database. False: it needs none. */
-static bool expects(slot *s, uint64_t index) {
+/* Notes a record for the database. False: it needs none. No position may fall among the indexes that it skips. */
+static bool expects(slot *s, uint64_t index, uint64_t skipped) {
         if (s->last_index <= s->applied_index)
-                s->busy_index = index;
+                s->busy_index = index - skipped;
         if (s->last_index <= s->durable_index)
-                s->dirty_index = index;
+                s->dirty_index = index - skipped;
         s->last_index = index;
         if (s->spool == NULL && (slot_is_halted(s) || s->is_shed))
                 return false;
@@ -27,7 +27,7 @@ static bool expects(slot *s, uint64_t index) {
 }
 
 static rq_err queue_marker(slot *s, const record_header *header, uint64_t outcome, bool forks) {
-        return expects(s, header->index) ? marker_append(queue_of(s), header, outcome, forks) : RQ_OK;
+        return expects(s, header->index, header->skipped) ? marker_append(queue_of(s), header, outcome, forks) : RQ_OK;
 }
 
 rq_err registry_queue_marker(registry *r, const record_header *header, uint64_t outcome, bool forks) {
@@ -48,7 +48,7 @@ rq_err registry_submit_default(registry *r, rq_bytes records, uint64_t last_inde
 
 rq_err registry_queue_default(registry *r, rq_bytes record) {
         slot *s = r->main;
-        return expects(s, record_peek_index(record.data)) ? rq_buf_append_bytes(queue_of(s), record) : RQ_OK;
+        return expects(s, record_peek_index(record.data), 0) ? rq_buf_append_bytes(queue_of(s), record) : RQ_OK;
 }
 
 rq_err registry_queue(registry *r, const catalog_entry *entry, record_header *header, rq_bytes body) {
@@ -59,7 +59,7 @@ rq_err registry_queue(registry *r, const catalog_entry *entry, record_header *he
                 return RQ_OK;
         }
         rq_err e = slot_for(r, entry, &s);
-        if (e < 0 || !expects(s, header->index))
+        if (e < 0 || !expects(s, header->index, 0))
                 return e;
         record_header_encode(head, header, body);
         rq_buf *queue = queue_of(s);
@@ -130,6 +130,7 @@ rq_err registry_create(registry *r, const catalog_entry *entry, const record_hea
 /* Nodes differ in whether they need this marker, so it must not raise the database's feature level. */
 static rq_err queue_end_of_load(slot *s, record_header header) {
         header.feature_level = record_kind_level(RECORD_NOOP);
+        header.skipped = 0;
         return queue_marker(s, &header, MARKER_ENDS_LOAD, false);
 }
 

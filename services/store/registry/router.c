@@ -275,10 +275,13 @@ static rq_err route_change(router *r, const record_header *record, rq_bytes body
                 access_journal_write(r->journal, header->index, body, &outcome);
         if (e >= 0 && record_clock_set_from_us(record) != 0)
                 log_step(record_clock_set_from_us(record), record->clock_us);
+        if (e >= 0 && record->skipped != 0)
+                rq_log_notice("The log index jumps from %" PRIu64 " to %" PRIu64 ". Positions between the two belong "
+                              "to a lost history, and are refused", record_previous_index(record), record->index);
         /* So that purged files go soon, and so that a store that restarts without consensus knows of a revocation, a
          * switch or a jump. Additions can wait for the next checkpoint. */
         if (r->catalog.count < count || access_catalog_altered_index(r->catalog.access) == header->index ||
-            record_clock_set_from_us(record) != 0 ||
+            record_clock_set_from_us(record) != 0 || record->skipped != 0 ||
             (r->catalog.switches_hash != switches_hash && r->catalog.count == count))
                 r->wanted_floor = header->index;
         if (e >= 0)

@@ -137,7 +137,7 @@ static bool contradicts(const store_state *furthest, const uint8_t *record) {
 }
 
 bool store_rejects_records(store *s, rq_bytes records) {
-        char reason[160];
+        char reason[192];
         size_t at = 0;
         if (router_catalog(s->router)->index >= s->furthest.index)
                 return false;
@@ -146,8 +146,8 @@ bool store_rejects_records(store *s, rq_bytes records) {
         if (at == records.size)
                 return false;
         (void) snprintf(reason, sizeof reason,
-                        "a database has applied entries up to index %" PRIu64 ", which the log has lost. Recover "
-                        "another node, or restore a backup", s->furthest.index);
+                        "a database has applied entries up to index %" PRIu64 ", which the log has lost. If no "
+                        "other node has them, stop this one and run rqd recover", s->furthest.index);
         store_reseed(s, record_peek_index(records.data + at), rq_bytes_text(reason));
         return true;
 }

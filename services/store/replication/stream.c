@@ -126,7 +126,7 @@ rq_err store_committed(store *s, const committed_batch *batch, uint64_t commit_i
                 r = route(s, batch, records);
                 if (r < 0)
                         return r == RQ_EAGAIN ? RQ_OK : r;
-                commit_stream_taken(&s->stream, batch->first_index + batch->count - 1, last_term);
+                commit_stream_taken(&s->stream, record_peek_index(records_last(records)), last_term);
         }
         if (s->commit_index < commit_index)
                 s->commit_index = commit_index;

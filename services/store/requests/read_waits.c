@@ -160,6 +160,21 @@ static bool needs_no_stalled_write(const read_request *q) {
                 registry_is_applied(&q->use, q->index > q->database ? q->index : q->database));
 }
 
+/* A mirror's position comes with a digest, so it finds out by itself what it has lost. */
+static bool refuse_lost_position(reads *r, read_request *q) {
+        const Rq__Request *query = q->job.query;
+        const index_gaps *gaps = &router_catalog(r->router)->gaps;
+        if (gaps->count == 0 || request_export_content(query) == RQ__EXPORT__CONTENT_PAGES)
+                return false;
+        if (query->as_of != NULL && index_gaps_find(gaps, query->as_of->index) != NULL)
+                read_refuse(r, q, RQ__REQUEST_FAILED__REASON__GONE, "as_of: " INDEX_GAP_TEXT);
+        else if (index_gaps_find(gaps, query->min_index) != NULL)
+                read_refuse(r, q, RQ__REQUEST_FAILED__REASON__GONE, "min_index: " INDEX_GAP_TEXT);
+        else
+                return false;
+        return true;
+}
+
 /* No read runs before the entry that created its database. */
 static bool advance_in_database(reads *r, read_request *q, uint64_t index, uint64_t deadline_us) {
         if (q->use.slot == NULL && !begin_use(r, q))
@@ -174,6 +189,8 @@ static bool advance_in_database(reads *r, read_request *q, uint64_t index, uint6
         database *d = is_applied ? registry_enter(&q->use) : NULL;
         if (d == NULL)
                 return wait_for_database(r, q, index, deadline_us);
+        if (refuse_lost_position(r, q))
+                return false;
         if (q->mirror.waits && read_mirror_is_current(r, q)) {
                 registry_release(&q->use);
                 return wait_for(r, q, WAIT_CHANGE, 0, deadline_us);

@@ -60,6 +60,7 @@ DOORS = [
     ("demote", "POST", "/demote", {"id": "nobody"}, "demote"),
     ("status", "GET", "/status?key=store.raft", None, "status"), ("nodes", "GET", "/nodes", None, ANYBODY), ("readyz", "GET", "/readyz", None, "ready"),
     ("clock_reset", "POST", "/clock/reset", None, "all"), ("clock_confirm", "POST", "/clock/confirm", None, "all"),
+    ("log_jump", "POST", "/log/jump", None, "all"),
     ("snapshot", "POST", "/snapshot", None, "snapshot"), ("reap", "POST", "/reap", None, "snapshot"),
     ("leader", "GET", "/leader", None, "leader-ops"), ("stepdown", "POST", "/leader", b"{", "leader-ops"), ("drain", "DELETE", "/drain", None, "leader-ops"),
     ("comparison", "GET", "/consistency", None, "status"), ("compare", "POST", "/consistency", None, "status snapshot"),

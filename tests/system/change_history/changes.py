@@ -313,12 +313,11 @@ def a_row_that_is_too_large_for_memory(c):
 
 
 def who_is_ahead_of_the_node_keeps_its_place(c):
-    """It has a part of an entry from another node. That this one is alive mustn't send it back to the beginning of the entry.
-    With noleader, the node cannot tell that the position is made up."""
+    """It has a part of an entry from another node. That this one is alive mustn't send it back to the beginning of the entry."""
     node = c.node("n1")
     node.wait_ready()
     ahead = "%d.3" % (switch_on(node) + 1000)
-    events, lines = (Stream(node, "/db/changes?noleader&from=%s&fmt=%s" % (ahead, fmt)) for fmt in ("sse", "ndjson"))
+    events, lines = (Stream(node, "/db/changes?from=%s&fmt=%s" % (ahead, fmt)) for fmt in ("sse", "ndjson"))
     c.check(load(node, 6000000).status == 200, "another database is loaded")       # and who waits is answered
     told = next(line for line in events.lines() if line.startswith(b"id:"))
     c.check(told == b"id: %s\n" % ahead.encode(), "its id stays: %r" % told)

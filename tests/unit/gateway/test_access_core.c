@@ -213,7 +213,7 @@ static void test_every_route_has_a_permission(void **state) {
                 { "/db/read-only", RQ_MAY_ALL }, { "/db/restore", RQ_MAY_LOAD | RQ_MAY_PAST },
                 { "/usage", RQ_MAY_QUERY | RQ_MAY_STATUS }, { "/mirrors", RQ_MAY_QUERY | RQ_MAY_STATUS },
                 { "/db/branches", RQ_MAY_BRANCH }, { "/db/branches/x", RQ_MAY_BRANCH },
-                { "/clock/reset", RQ_MAY_ALL }, { "/clock/confirm", RQ_MAY_ALL },
+                { "/clock/reset", RQ_MAY_ALL }, { "/clock/confirm", RQ_MAY_ALL }, { "/log/jump", RQ_MAY_ALL },
                 { "/remove", RQ_MAY_REMOVE }, { "/snapshot", RQ_MAY_SNAPSHOT }, { "/reap", RQ_MAY_SNAPSHOT },
                 { "/leader", RQ_MAY_LEADER_OPS }, { "/drain", RQ_MAY_LEADER_OPS }, { "/promote", RQ_MAY_PROMOTE },
                 { "/demote", RQ_MAY_DEMOTE },
