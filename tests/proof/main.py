@@ -25,6 +25,7 @@ import edn
 import load
 import power
 import published
+import recovery
 import replica
 import rolling
 from cluster_nodes import Cluster, Refused
@@ -58,6 +59,7 @@ def arguments():
     parser.add_argument("--databases", type=int, default=0, metavar="N", help="N named databases with clients of their own; others are created, forked and dropped")
     parser.add_argument("--operations", nargs="?", type=lambda text: text.split(","), const=OPERATIONS, default=(), metavar="A,B",
                         help="add these to the trial (without a list, all): " + ", ".join(OPERATIONS))
+    parser.add_argument("--recovery", action="store_true", help="with a continuous backup; in the end, the majority is lost twice, and one node is recovered")
     parser.add_argument("--upgrade", action="store_true", help="the nodes start as version %s, and are upgraded one by one" % rolling.VERSION)
     parser.add_argument("--rate", type=float, default=300, help="operations a second of all clients together")
     parser.add_argument("--workload", dest="workloads", action="append", choices=load.WORKLOADS, help="only these (default: all, except those of --operations)")
@@ -90,6 +92,8 @@ def arguments():
         parser.error("--operations, --upgrade, --proxy, --databases and --access are for rq")
     if args.nodes < 3 and (args.upgrade or "members" in args.operations):
         parser.error("--upgrade and the operation `members` need three or more nodes")
+    if args.recovery and (args.nodes < 3 or args.rqlited or args.witness or args.replica):
+        parser.error("--recovery needs three or more nodes of rq, and excludes --witness and --replica")
     if args.witness and (args.nodes != 3 or args.rqlited):
         parser.error("--witness is for three nodes of rq")
     if args.replica and (args.rqlited or args.upgrade or "members" in args.operations or not set(args.workloads) & set(replica.WORKLOADS)):
@@ -127,6 +131,8 @@ def set_up(args, stack, skipped):
     flags = list(security.node_flags)
     if not args.rqlited and not args.upgrade and not any("scrub-interval" in flag for flag in args.flag):
         flags += ["-scrub-interval", SCRUB_INTERVAL]
+    archive = recovery.Archive(folder) if args.recovery else None
+    flags += archive.flags if archive else []
     compiles = not args.rqlited and can("moving clocks, and writes that end stores", None if bad_writes.has_compiler() else "needs a C compiler")
     if compiles:
         flags += [*bad_writes.fragile(folder), "-write-step-budget", STEP_BUDGET]
@@ -156,7 +162,7 @@ def set_up(args, stack, skipped):
         old = rolling.old_programs()
         if can("a rolling upgrade", None if old else "this clone lacks the commit of version " + rolling.VERSION):
             upgrade = rolling.Upgrade(cluster, os.path.join(old, "rqd"))
-    return Trial(args, cluster, disks, clocks, proxy, upgrade, site)
+    return Trial(args, cluster, disks, clocks, proxy, upgrade, site, archive)
 
 
 def conclude(args, trial, skipped):

@@ -107,6 +107,8 @@ class Nemesis:
             if isinstance(cluster.network, cluster_net.PoorNetwork):
                 self.kinds["poor links"] = 12
         self.kinds["strangers"] = 10
+        if self.split:
+            self.kinds["index jump"] = 10
         if self.split and bad_writes.has_compiler() and len(full) > 2:
             self.kinds["bad write"] = 10
             if keeps_log:           # else who is behind may get the database that differs before anybody knows, and two agree
@@ -332,6 +334,12 @@ class Nemesis:
                 if resets:
                     ask(self.rng.choice(self.full), "POST", "/clock/reset", timeout=3.0)
         return Fault("all clocks jump by %+d s" % seconds, [], correct)
+
+    def _index_jump(self):
+        """As before the load of an archive. It is refused while a member is old."""
+        with contextlib.suppress(HttpFailure):
+            ask(self.rng.choice(self.full), "POST", "/log/jump?timeout=2s", timeout=3.0)
+        return Fault("the log index jumps", [], None)
 
     def _restart(self, node=None):
         node = node or self.victim()

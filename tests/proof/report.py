@@ -11,7 +11,7 @@ FASTEST, SLOWEST = 1e-4, 1e2    # seconds, at the ends of the picture's scale
 OUTCOMES = {ACKED: "#0072b2", FAILED: "#e69f00", UNKNOWN: "#cc0000"}
 # By the first word of a fault's kind. All others are faults of the network.
 FAMILIES = {"killed or restarted": ("#333333", "kill", "restart", "upgrade", "remove", "wipe"), "power cut": ("#cc79a7", "power"), "paused or slow": ("#56b4e9", "stop", "slow"),
-            "full or damaged disk": ("#d55e00", "full", "damaged"), "clock": ("#b8a800", "clock", "all"), "other": ("#aaaaaa", "transfer", "strangers", "bad", "differing"),
+            "full or damaged disk": ("#d55e00", "full", "damaged"), "clock": ("#b8a800", "clock", "all"), "other": ("#aaaaaa", "transfer", "strangers", "bad", "differing", "index"),
             "network": ("#009e73",)}
 CHECKED = {
     "registers": "each key is linearizable",
@@ -34,6 +34,7 @@ CHECKED = {
     "alarms": "a node reports only damage that the trial has caused, and repairs one database without a snapshot of all",
     "members": "a removed node is no member; a replaced one becomes a voter",
     "upgrade": "the feature level rises when the last node is upgraded, and no earlier",
+    "recovery": "a forced recovery keeps every write that the backup held; no consumer skips a change unnoticed",
     "databases": "no acknowledged database is lost; a fork equals its source at the fork's index",
     "availability": "no autocommit request through rq-proxy fails while at most one node is faulty",
 }

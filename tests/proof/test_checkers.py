@@ -19,6 +19,7 @@ from check_lists import check_changes, check_lists, check_past, check_sets
 from check_loads import ROWS, check_loads
 from check_orders import check_orders, overlapping
 from check_predicates import check_predicates
+from check_recovery import check_consumer, check_survival
 from check_registers import check_registers
 from check_tokens import DENIED, Revocation, Use, check_tokens
 from check_transactions import check_transactions
@@ -729,6 +730,20 @@ class AlarmTest(unittest.TestCase):
         self.assertEqual(self.kinds(line, cause), {"needless snapshot"})
         cause.allow_snapshot()
         self.assertFalse(self.kinds(line, cause) or self.kinds(line))
+
+
+class RecoveryTest(unittest.TestCase):
+    ACKNOWLEDGED = ((3, "of an earlier cluster"), (10, "a"), (11, "b"), (12, "never archived"))
+
+    def test_survival(self):
+        self.assertEqual(check_survival(self.ACKNOWLEDGED, ["a", "b"], 5, 11), [])
+        for rows, kind in ((["a"], "lost"), (["a", "b", "b"], "twice")):
+            self.assertEqual([problem.split(":")[0] for problem in check_survival(self.ACKNOWLEDGED, rows, 5, 11)], [kind])
+
+    def test_consumer(self):
+        self.assertEqual(check_consumer(["a", "b"], ["a", "b"]), [])
+        for copy, kind in ((["b"], "skipped"), (["a", "x", "b"], "kept a lost change"), (["b", "a"], "out of order")):
+            self.assertEqual([problem.split(":")[0] for problem in check_consumer(copy, ["a", "b"])], [kind])
 
 
 class DumpTest(unittest.TestCase):

@@ -25,6 +25,7 @@ from members import Members
 from nemesis import STOP_SECONDS_MAX, Nemesis
 from power import ForgetfulDisks
 from proxied import ProxiedWorker
+from recovery import Recovery
 from rqnode import TIMED, NodeError, Tally, patience
 from uneven_writes import LongWrites, Reader
 
@@ -54,7 +55,7 @@ def compare_dumps(dumps):
 
 
 class Trial:
-    def __init__(self, args, cluster, disks, clocks, proxy, upgrade, replica):
+    def __init__(self, args, cluster, disks, clocks, proxy, upgrade, replica, archive):
         self.args = args
         self.cluster = cluster
         self.full = cluster[:len(cluster) - args.witness]     # the nodes that have a database and take requests
@@ -82,6 +83,7 @@ class Trial:
         can_repair = len(self.full) > 1 and not args.rqlited and not upgrade
         self.damaging = damaging.Damaging(self.full, [tenant.name for tenant in self.tenants], args.seed) if can_repair else None
         self.ancestors = self.lifecycle.ancestors if self.lifecycle else lambda name: []
+        self.forced = Recovery(cluster, self.tenants, archive, args.seed) if archive else None
         self.load = self.tokens = None
         self.begin = self.end = time.monotonic()
 
@@ -308,7 +310,8 @@ class Trial:
 
     def check_operations(self):
         """Also after a trial that has stopped early, since these problems may be the cause."""
-        found = {name: part.problems for name, part in (("members", self.members), ("upgrade", self.upgrade), ("concurrency", self.concurrency), ("replica", self.replica)) if part}
+        found = {name: part.problems for name, part in (("members", self.members), ("upgrade", self.upgrade), ("concurrency", self.concurrency), ("replica", self.replica),
+                                                        ("recovery", self.forced)) if part}
         found |= self.backups.findings() if self.backups else {}
         found |= {"tokens": self.tokens.findings()} if self.tokens else {}
         for name, problems in found.items():
@@ -419,6 +422,11 @@ class Trial:
             self.backups.verify()
         if self.tokens:
             self.tokens.verify()
+        if self.forced:
+            self.forced.run()
+            for tenant in self.tenants:
+                self.check(self.same_content(tenant, "after the recoveries") == tenant.rows, "a recovery has changed the content of database " + tenant.name)
+            self.check_comparison()
         codes = self.cluster.stop()
         self.expect(all(code == 0 for code in codes), "SIGTERM: exit codes %s, or processes remain" % codes)
 
@@ -442,6 +450,8 @@ class Trial:
             print("  " + self.damaging.summary())
         for operator in self.operators():
             print("  " + operator.summary(self.nemesis.faults))
+        if self.forced:
+            print("  " + self.forced.summary())
         if isinstance(self.disks, ForgetfulDisks):
             print("  " + self.disks.summary())
         writes = sorted(op.end for op in self.history() if op.outcome == ACKED and op.kind in (WRITE, SWAP, APPEND, ADD, TRANSFER))
