@@ -52,5 +52,6 @@ const index_gap *index_gaps_find(const index_gaps *gaps, uint64_t index) {
 }
 
 const index_gap *index_gaps_find_position(const index_gaps *gaps, uint64_t index, uint64_t sequence) {
-        return index == 0 ? NULL : index_gaps_find(gaps, sequence > 0 ? index : index - 1);
+        const index_gap *gap = index == 0 ? NULL : index_gaps_find(gaps, sequence > 0 ? index : index - 1);
+        return gap != NULL && index < gap->after ? gap : NULL; /* the jump's own index may be the oldest position */
 }

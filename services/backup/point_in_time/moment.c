@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "chain/base_catalog.h"
 #include "chain/extension_list.h"
 #include "full/restored_access.h"
@@ -244,6 +245,11 @@ static rq_err write_newest_access(restoring *x, uint64_t *last_index) {
                                       x->target->notices, x->problem);
         if (r < 0 || body.size == 0)
                 return r;
+        if (x->target->jumps) { /* or this entry would take the index of a lost write */
+                const rq_uuid random = rq_uuid_random();
+                header.skipped = index_jump_skipped(x->index, rq_clock_wall_us(), rq_get_u64(random.bytes));
+                header.index += header.skipped;
+        }
         record_header_encode(head, &header, rq_buf_bytes(&body));
         *last_index = header.index;
         r = told_write(&x->told, rq_bytes_of(head, sizeof head));
@@ -293,6 +299,7 @@ static rq_err write_log(restoring *x) {
         uint64_t last_index = x->index;
         if (r >= 0 && x->target->newest_access && !is_below_ceiling(x))
                 r = write_newest_access(x, &last_index);
+        rq_put_u32(end, last_index > x->index + 1); /* it has jumped */
         rq_put_u64(end + 4, last_index);
         if (r >= 0)
                 r = told_write(&x->told, rq_bytes_of(end, sizeof end));

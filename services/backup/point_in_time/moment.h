@@ -18,6 +18,7 @@ typedef struct moment_target {
         uint64_t time_us;    /* Unix time; the last entry is the last one in the log that is dated no later */
         uint64_t passed_index; /* of moment_in_log(): entries before it are taken, whatever their date */
         bool newest_access;  /* one more entry adopts the backup's newest access catalog, if that differs */
+        bool jumps;          /* that entry is the new cluster's jump (index_jump.h) */
         rq_buf *notices;     /* receives lines about grants; may be NULL without newest_access */
         const char *cluster; /* its ID, or one of its chains; NULL: that of the newest base copy before the moment */
         base_check_options check; /* unless it verifies, an earlier base copy replaces a damaged one */

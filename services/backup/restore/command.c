@@ -419,6 +419,7 @@ static rq_err run_chosen(job *j, const inventory *all, moment_target target, rq_
                 return run_full(j, choice.full->key, problem);
         target.cluster = choice.cluster != NULL ? choice.cluster->id : NULL;
         target.newest_access = j->data_dir != NULL || j->o->all;
+        target.jumps = j->data_dir != NULL;
         target.notices = &notices;
         target.accepts_damage = j->data_dir == NULL;
         target.check.database = j->o->database;

@@ -154,6 +154,7 @@ static rq_err write_log(writing *w) {
                 r = write_named(w, &w->all.databases[i]);
         if (r >= 0)
                 r = write_access(w);
+        rq_put_u32(end, true); /* it has jumped */
         rq_put_u64(end + 4, w->header.index);
         return r < 0 ? r : told_write(&w->told, rq_bytes_of(end, sizeof end));
 }

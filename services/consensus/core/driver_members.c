@@ -124,6 +124,8 @@ static void take_accepted(driver *d, const raft_message *m, append *a) {
                         proposals_place(d->proposals, record_peek_seed(record), record_peek_index(record),
                                         record_peek_term(record));
                 d->clock_us = record_peek_clock_us(record);
+                if (record_peek_kind(record) == RECORD_NOOP)
+                        driver_note_no_op(d, record_peek_index(record));
                 if (record_peek_kind(record) == RECORD_CONTROL)
                         left_outs_add_record(&d->left_out, record);
                 at += record_peek_bytes(record);

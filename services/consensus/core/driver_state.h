@@ -113,6 +113,9 @@ void driver_note_sent(driver *d, raft_id to, uint64_t count);
 /* Looks whether the entry that was appended to the own log at index is a control record. */
 void driver_note_control(driver *d, raft_index index);
 
+/* Looks whether the no-op that was appended at index has begun a recovered cluster, in place of a jump. */
+void driver_note_no_op(driver *d, raft_index index);
+
 /* Sets the time, which never goes back. */
 void driver_set_now(driver *d, uint64_t now_us);
 

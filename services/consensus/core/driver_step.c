@@ -117,6 +117,13 @@ static void prepare_first_entry(driver *d) {
         raft_set_first_skipped(d->raft, is_due ? indexes_to_skip(d, trail->last) : 0);
 }
 
+/* A node that has joined later only replays it. */
+void driver_note_no_op(driver *d, raft_index index) {
+        const raft_trail *trail = raft_trail_of(d->raft);
+        d->missed_jump |= d->was_recovered && d->recovered_last > 0 &&
+                          raft_trail_term_at(trail, index - 1) < recovery_term(raft_trail_term_at(trail, index));
+}
+
 static void take_first_entry(driver *d, raft_index index, raft_term term) {
         const raft_index previous = entries_last(d->entries);
         const bool jumps = index > previous + 1;
@@ -124,7 +131,8 @@ static void take_first_entry(driver *d, raft_index index, raft_term term) {
         record_header header =
                 header_of(d, jumps ? RECORD_CATALOG : RECORD_NOOP, body, index, term, driver_new_seed(d));
         header.skipped = index - previous - 1;
-        d->missed_jump |= !jumps && precedes_recovery(d, raft_trail_term_at(raft_trail_of(d->raft), previous));
+        if (!jumps)
+                driver_note_no_op(d, index);
         entries_append(d->entries, &header, body);
 }
 

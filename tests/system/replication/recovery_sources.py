@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 from access import harness
 from change_history.change_copies import Stream
-from cluster_nodes import ask, execute, leader_of, query, state_of, wait_for
+from cluster_nodes import ask, execute, leader_of, query, wait_for
 from replication import bad_writes, recoveries
 from replication.membership import LONG, TABLE, control, join_list, write
 from replication.upgrade import RELEASED, build_released
@@ -186,6 +186,7 @@ def an_unreachable_backup_can_be_replayed_later(c):
     kill(nodes)
     elsewhere = c.backup.with_name("elsewhere.json")
     elsewhere.write_text(json.dumps({"type": "file", "sub": {"dir": str(c.scratch()), "name": "db.sqlite.gz"}}))
+    c.says(c.rqd(nodes[2], "-auto-backup", "")[1], "none is configured")
     c.says(c.rqd(nodes[2], "-auto-backup", str(elsewhere))[1], "has no continuous backup of cluster")
     text = c.does(nodes[2], "--yes", "-auto-backup", str(c.backup.with_name("missing.json")))
     c.says(text, "WARNING", "missing.json", "run this command again before you start the node")
@@ -502,6 +503,25 @@ def old_positions_after_a_restore(c):
         node.stop()
 
 
+def the_restored_users_take_no_lost_index(c):
+    """A restore to an earlier time adds an entry with the newest users."""
+    admin = harness.started(c, 1, c.backup_file())
+    admin.json("PUT", "/db/changes")
+    c.archived(admin.user("early")["index"])
+    kept = admin.sql(TABLE, params="raft_index")["raft_index"]
+    lost = admin.sql("INSERT INTO t(v) VALUES('lost')", params="raft_index")["raft_index"]
+    c.archived(admin.user("late")["index"])
+    admin.node.stop()
+    node = c.node("r", "-auth", "users.json", start=False)
+    harness.write_users(node, harness.FILE_USERS)
+    c.need((done := c.program("restore", "--from", c.backup, "--to-index", lost - 1, node.data_dir))[0] == 0, f"rqd restore: {done}")
+    node.start()
+    node.wait_ready(LONG)
+    admin = admin.on(node)
+    c.check(admin.request("GET", "/access/users/late").status == 200 and node.log().count("log index jumps") == 1, "one jump, and the newest users")
+    c.check([admin.request("GET", f"/db/changes?once&from={index + 1}").status for index in (kept, lost)] == [200, 410], "only the lost write is refused")
+
+
 def a_waiting_stream_notices_the_jump(c):
     """On a running cluster with a witness, and through the continuous backup."""
     flags = c.backup_file()
@@ -545,10 +565,9 @@ def an_older_survivor_prevents_the_jump(c):
     for node in nodes:
         node.start()
     old.wait_ready(LONG)
-    led_by_new = state_of(nodes[1])["state"].lower() == "leader"
     c.check(write(old, "after")["raft_index"] < before + 100, "the indexes continue as in 0.6")
     c.same_everywhere(nodes, ["before", "after"])
-    c.check("reuses the log indexes" in nodes[1].log() or not led_by_new, "a new leader warns")
+    c.check(nodes[1].log_says("reuses the log indexes"), "the upgraded node warns, whichever leads")
     c.check(ask(nodes[1], "POST", "/log/jump").status == 409, "no jump can be asked for")
 
 
@@ -556,7 +575,8 @@ TESTS = [the_backup_completes_the_survivor, the_backup_replaces_an_uncommitted_t
          an_unreachable_backup_can_be_replayed_later, another_history_is_not_replayed, a_skipped_entry_stays_skipped,
          a_single_node_survives_any_damage_to_its_log, intact_entries_after_the_damage_are_kept, the_backup_fills_a_hole_in_the_log,
          a_damaged_member, databases_that_are_newer_than_the_log, old_positions_after_a_recovery, all_survivors_agree_on_the_jump,
-         old_positions_after_a_restore, a_waiting_stream_notices_the_jump, an_older_survivor_prevents_the_jump]
+         old_positions_after_a_restore, the_restored_users_take_no_lost_index, a_waiting_stream_notices_the_jump,
+         an_older_survivor_prevents_the_jump]
 
 
 if __name__ == "__main__":
