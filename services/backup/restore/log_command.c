@@ -14,6 +14,7 @@
 #include "log/log.h"
 
 enum { LISTING_SECONDS = 60 };
+#define SILENT_TEXT "the object store did not respond within 60 s"
 
 static void restore_freep(restore_config **config) { *config = restore_config_free(*config); }
 static void store_freep(object_store **store) { *store = object_store_free(*store); }
@@ -25,12 +26,19 @@ static rq_err send_frame(backup_log_type type, uint64_t number, rq_bytes payload
         return r < 0 ? r : rq_write_whole(STDOUT_FILENO, payload);
 }
 
-/* The object store's client has more patience than an operator in an outage. */
+static struct { uint8_t head[BACKUP_LOG_HEAD_BYTES]; char text[sizeof SILENT_TEXT]; } silence = { .text = SILENT_TEXT };
+
 static void on_alarm(int number) {
-        static const char text[] = "the object store did not respond within 60 s";
         (void) number;
-        (void) send_frame(BACKUP_LOG_PROBLEM, 0, rq_bytes_of(text, sizeof text - 1));
+        (void) !write(STDOUT_FILENO, &silence, sizeof silence);
         _exit(RQ_EXIT_FAILURE);
+}
+
+/* The object store's client has more patience than an operator in an outage. */
+static void limit_listing(void) {
+        backup_log_frame_put(silence.head, (backup_log_frame) { BACKUP_LOG_PROBLEM, sizeof silence.text, 0 });
+        (void) signal(SIGALRM, on_alarm);
+        (void) alarm(LISTING_SECONDS);
 }
 
 /* Lists the segments of the cluster's chain. A base backup may be later than all of them. */
@@ -105,8 +113,7 @@ static rq_err send_log(const char *file, const char *cluster, uint64_t index, rq
         if (r < 0)
                 return r;
         const chain_source source = { store, config->target.key, config->target.encryption_key_file };
-        (void) signal(SIGALRM, on_alarm);
-        (void) alarm(LISTING_SECONDS);
+        limit_listing();
         r = list(&source, cluster, &segments, &reach, problem);
         (void) alarm(0);
         if (r >= 0)

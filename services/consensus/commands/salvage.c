@@ -123,7 +123,7 @@ rq_err salvage_log(int dir_fd, log_draft *draft, salvage *found) {
                 uint64_t first_index;
                 memcpy(&first_index, firsts.data + at, sizeof first_index);
                 r = read_file(dir_fd, first_index, &file);
-                if (r >= 0)
+                if (r >= 0 && file.size > 0)
                         r = scan_segment(&s, rq_buf_bytes(&file), first_index);
         }
         return r;

@@ -193,6 +193,18 @@ void catalog_respond_with_index(exchange *ex, const failure_answer *refusal, con
                     rq_bytes_text(text), rq_bytes_text("\n"));
 }
 
+void catalog_operate(exchange *ex, Rq__CatalogChange__Operation what, uint32_t level, const char *version) {
+        Rq__CatalogChange change = RQ__CATALOG_CHANGE__INIT;
+        char text[80];
+        change.operation = what;
+        if (!ex->gw->node.known || ex->gw->node.feature_level >= level) {
+                catalog_change(ex, &change, catalog_respond_with_index);
+                return;
+        }
+        (void) snprintf(text, sizeof text, "this needs version %s on all members: upgrade them first", version);
+        api_refuse(ex, 409, ERROR_UPGRADE_PENDING, text);
+}
+
 void catalog_change_detached(gateway *gw, const Rq__CatalogChange *change) {
         exchange *ex = open_step(gw, HOLD_US, &change->base, (step) {0});
         if (ex != NULL)

@@ -21,6 +21,9 @@ void catalog_change(exchange *client, const Rq__CatalogChange *change, catalog_c
 /* Responds to the client with the refusal, or with {"index":N}. */
 catalog_change_done catalog_respond_with_index;
 
+/* Proposes an operation without arguments, and responds likewise. It needs this feature level, of this version. */
+void catalog_operate(exchange *ex, Rq__CatalogChange__Operation what, uint32_t level, const char *version);
+
 /* Proposes a change whose outcome nobody waits for. */
 void catalog_change_detached(gateway *gw, const Rq__CatalogChange *change);
 
