@@ -50,6 +50,7 @@ const index_gap *index_gaps_find(const index_gaps *gaps, uint64_t index);
 /* Likewise for the last entry that a reader of changes has seen, if it continues at this position. */
 const index_gap *index_gaps_find_position(const index_gaps *gaps, uint64_t index, uint64_t sequence);
 
-#define INDEX_GAP_TEXT "the cluster was recovered or restored, and has lost the history that this position belongs to"
+#define INDEX_GAP_TEXT \
+        "this position belongs to a history that was lost in a recovery or restore, or to another cluster"
 
 #endif

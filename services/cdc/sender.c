@@ -323,8 +323,8 @@ static bool begins_anew(const sender *s) { return s->noted.is_others && s->from.
 
 static bool follows_other_database(const sender *s) { return s->from.index > 0 && s->from.index <= s->took_name_index; }
 
-/* Tells the receiver which changes are gone, in their place. */
-static rq_err tell_gap(sender *s, uint64_t oldest) {
+/* Tells the receiver which changes are gone, in their place. The notice has at least the index `least`. */
+static rq_err tell_gap(sender *s, uint64_t oldest, uint64_t least) {
         RQ_CLEANUP(rq_buf_done) rq_buf line = {0};
         const uint64_t first = s->from.index, last = oldest > first ? oldest - 1 : first;
         if ((begins_anew(s) && s->database != 0) || follows_other_database(s))
@@ -343,7 +343,7 @@ static rq_err tell_gap(sender *s, uint64_t oldest) {
         const rq_err r = rq_buf_printf(&line, "{\"index\":%" PRIu64 ",\"commit_timestamp\":%" PRIu64 ",\"events\":["
                                               "{\"error\":\"changes from index %" PRIu64 " to %" PRIu64
                                               " are missing: read the tables anew\"}]}\n",
-                                       last, rq_clock_wall_us() / 1000, first, last);
+                                       last > least ? last : least, rq_clock_wall_us() / 1000, first, last);
         s->from = (change_place) { .index = oldest };
         return r < 0 ? r : change_queue_add(&s->queue, rq_buf_bytes(&line), s->from);
 }
@@ -352,7 +352,9 @@ static rq_err take(sender *s, const change_feed_answer *answer) {
         if (answer->lacks_changes)
                 rq_log_event(LOG_ERR, RQ_MSG_CDC_GAP, "Changes from index %" PRIu64 " on are missing in some databases."
                                                       " The receiver gets a GAP event for each", s->from.index);
-        rq_err r = answer->outcome == FEED_GONE || begins_anew(s) ? tell_gap(s, answer->oldest) : RQ_OK;
+        /* The receiver may have seen lost writes, and would discard a notice below their indexes as a duplicate. */
+        const uint64_t least = begins_anew(s) ? answer->jump : 0;
+        rq_err r = answer->outcome == FEED_GONE || begins_anew(s) ? tell_gap(s, answer->oldest, least) : RQ_OK;
         const bool is_empty = change_queue_bytes(&s->queue) == 0;
         if (r < 0 || answer->outcome == FEED_GONE)
                 return r;
@@ -548,7 +550,7 @@ static void step(sender *s) {
                 ask_place(s);
                 return;
         }
-        if (follows_other_database(s) && tell_gap(s, s->took_name_index + 1) < 0) {
+        if (follows_other_database(s) && tell_gap(s, s->took_name_index + 1, 0) < 0) {
                 stop_sending(s);
                 rq_timer_set(&s->again, AGAIN_US);
                 return;

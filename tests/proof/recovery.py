@@ -80,7 +80,7 @@ class Consumer(Client):
             self.refusing.add(node.node_id)
             if len(self.refusing) == len(self.tenant.nodes):
                 self.reread(node)
-                self.lost_count += b"has lost the history" in response.body
+                self.lost_count += b"a history that was lost" in response.body
         for line in map(json.loads, response.body.splitlines() if response.status == 200 else ()):
             if events := line.get("events"):
                 self.copy += [event["after"]["token"] for event in events if event["op"] == "INSERT"]

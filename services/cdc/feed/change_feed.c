@@ -43,7 +43,7 @@ static rq_err on_changes(void *arg, const ipc_frame *frame) {
                 .outcome = outcome_of(f, m->outcome),
                 .next = { .index = m->next_index, .sequence = m->next_sequence },
                 .oldest = m->oldest_index, .applied = m->applied_index, .lines = frame->payload,
-                .lacks_changes = m->lacks_changes,
+                .jump = m->jump_index, .lacks_changes = m->lacks_changes,
         };
         if (f->o.config->databases != NULL && m->continuation == 0)
                 answer = (change_feed_answer) { .outcome = FEED_RETRY,

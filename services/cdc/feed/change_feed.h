@@ -16,6 +16,7 @@ typedef struct change_feed_answer {
         change_place next;   /* where to go on */
         uint64_t oldest;     /* the first entry whose changes are there */
         uint64_t applied;    /* the last entry that the store has applied */
+        uint64_t jump;       /* the latest entry that has skipped indexes; 0: none has */
         bool lacks_changes;  /* the lines report a gap that another node may not have */
 } change_feed_answer;
 

@@ -44,8 +44,9 @@ static rq_err refuse_needless(const survivor *s, const roll_answer *roll, const 
         else if (s->why_rebuilt == NULL && roll_is_majority(&f->membership, self, roll))
                 rq_log_write(LOG_ERR, NULL,
                              "Cannot recover: with this node a majority of the voters is there. Start it, and nothing "
-                             "is lost. If they can't go on together, stop the others first, or add --force: what they "
-                             "acknowledge from now on is lost");
+                             "is lost. If another node was recovered already, this one hears of it when it starts, and "
+                             "needs rqd recover --rejoin. If they can't go on together, stop the others first, or add "
+                             "--force: what they acknowledge from now on is lost");
         else
                 return RQ_OK;
         return RQ_EEXIST;
@@ -100,11 +101,10 @@ static rq_err recover_alone(survivor *s, const wish *w) {
         /* A recovery that is repeated for the backup's sake remains the same one. */
         const bool repeats = is_alone && s->why_rebuilt == NULL && survivor_awaits_start(s);
         const rq_uuid id = repeats ? f->cluster_id : rq_uuid_random();
-        const uint64_t planned_index = s->draft.last.index;
         if (r >= 0)
                 r = survivor_recover(s, &alone, &id);
         if (r >= 0)
-                recovery_result_print(s, &id, planned_index);
+                recovery_result_print(s, &id);
         return r;
 }
 
@@ -113,7 +113,10 @@ static rq_err rebuild(int data_fd, const survivor *s, bool force) {
         const founding *f = &s->f;
         roll_answer roll[MEMBERSHIP_COUNT_MAX];
         roll_call(&f->membership, &f->cluster_id, roll, NULL);
-        if (f->membership.count == 0 || !roll_is_majority(&f->membership, 0, roll))
+        if (f->membership.count < 2)
+                return rq_log_error(RQ_ECONFIG, "This node knows no other member to copy from. Nothing was changed. To "
+                                                "recover it from its own files: rqd recover %s", s->o.data_dir);
+        if (!roll_is_majority(&f->membership, 0, roll))
                 return rq_log_error(RQ_EAGAIN, "The other nodes don't form a majority, so this node's data may be "
                                                "needed. Nothing was changed. First start the nodes that are down");
         /* A witness that was full has dropped writes, and no greeting says whether the other full node has them. */

@@ -145,14 +145,14 @@ void recovery_plan_print(const survivor *s, const roll_answer *roll, const roll_
         (void) fflush(stdout); /* before what is logged */
 }
 
-void recovery_result_print(const survivor *s, const rq_uuid *cluster_id, uint64_t planned_index) {
+void recovery_result_print(const survivor *s, const rq_uuid *cluster_id) {
         char uuid[RQ_UUID_TEXT_BYTES];
-        if (s->draft.last.index < planned_index)
-                print_backup(s);
         if (s->f.identity.node_id[0] != '\0')
                 printf("\nDone: cluster %s.", rq_uuid_text(cluster_id, uuid));
         else
                 printf("\nDone.");
         printf(" Its log ends at index %" PRIu64 ". Start the node as before (its -bootstrap-expect and -join count "
                "for nothing now).\n", s->draft.last.index);
+        if (s->replay.problem[0] != '\0') /* again, because a start ends the chance to correct it */
+                print_backup(s);
 }

@@ -13,7 +13,6 @@ static inline bool witness_is_beyond_reach(const survivor *s, const roll_witness
 /* What is kept and lost, and who the members are. changes: a recovery would follow. */
 void recovery_plan_print(const survivor *s, const roll_answer *roll, const roll_witness *witness, bool changes);
 
-/* planned_index: where the log ended in the plan. */
-void recovery_result_print(const survivor *s, const rq_uuid *cluster_id, uint64_t planned_index);
+void recovery_result_print(const survivor *s, const rq_uuid *cluster_id);
 
 #endif

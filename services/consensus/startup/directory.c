@@ -206,6 +206,9 @@ static rq_err open_founding(struct directory *d, founding *f) {
                 if (r >= 0)
                         r = founding_open(d->node->o.io, d->node->o.dir_fd, d->node->o.dir_path, &d->node->o.config, f);
         }
+        if (r == RQ_ECORRUPT)
+                rq_log_write(LOG_ERR, NULL, "This node cannot start with these files. Run rqd recover on its data "
+                                            "directory: it shows what can be kept");
         if (r >= 0)
                 old_copies_count_start(d->old_copies, f);
         return r;

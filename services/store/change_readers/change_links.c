@@ -82,10 +82,12 @@ static Rq__Changes__Outcome outcome_for(const asker *to) {
                                         : RQ__CHANGES__OUTCOME__READ;
 }
 
-/* The jump may have come while the ask waited, so this is checked last. The router is never behind what was read. */
-static bool refuse_lost_position(const change_links *n, asker *to) {
+/* Adds what the log's gaps mean for the response. A jump may have come while the ask waited, so this is done last. The
+ * router is never behind what was read. */
+static bool is_refused_for_gap(const change_links *n, asker *to) {
         const database_catalog *catalog = router_catalog(n->store->router);
         const change_ask *ask = to->reader.ask;
+        to->body.jump_index = catalog->gaps.count > 0 ? catalog->gaps.v[catalog->gaps.count - 1].after : 0;
         const index_gap *gap = index_gaps_find_position(&catalog->gaps, to->from.index, to->from.sequence);
         if (gap == NULL || ask->newest || ask->of_branch)
                 return false;
@@ -107,7 +109,7 @@ static rq_err prepare_response(const change_links *n, asker *to, const store_sta
                 body->outcome = RQ__CHANGES__OUTCOME__RETRY;
                 return RQ_OK;
         }
-        if (refuse_lost_position(n, to))
+        if (is_refused_for_gap(n, to))
                 return ipc_link_role(to->link) == IPC_TOOL ? put_head(&to->lines, body) : RQ_OK;
         body->outcome = outcome_for(to);
         body->next_index = ask->from.index;
@@ -206,7 +208,7 @@ static void on_merged_end(void *arg, change_reader *reader, const Rq__Changes *r
         to->body = *response;
         if (router_rights_are_stale(n->store->router, rq_buf_bytes(&reader->ask->rights)))
                 to->body.outcome = RQ__CHANGES__OUTCOME__RETRY;
-        else if (!refuse_lost_position(n, to))
+        else if (!is_refused_for_gap(n, to))
                 to->lines = RQ_TAKE(reader->ask->lines, (rq_buf) {0});
         free_ask(to);
         send_or_wait(arg, to);

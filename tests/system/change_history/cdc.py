@@ -494,6 +494,8 @@ def a_restored_cluster_says_that_changes_are_missing(case):
     wait_for("the next change", 10, lambda: 3 in case.webhook.values())
     events = [e.get("error") or e["after"]["x"] for e in case.webhook.events()]
     case.check(len(events) == 3 and re.fullmatch(r"changes from index \d+ to \d+ are missing: read the tables anew", str(events[1])), "it is told first, and once: %s" % events)
+    indexes = [change["index"] for change in case.webhook.changes()]
+    case.check(indexes[0] + 2 ** 32 < indexes[1] < indexes[2], "no receiver takes that notice for a duplicate: %s" % indexes)
     wait_for("the metric", 10, lambda: figures(node)["rq_cdc_missing_entries_total"] > 0)
 
 

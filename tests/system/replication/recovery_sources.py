@@ -25,7 +25,7 @@ from replication.upgrade import RELEASED, build_released
 from rqnode import HttpFailure, NodeError
 
 SHOP = "/databases/shop"
-LOST = b"has lost the history"
+LOST = b"a history that was lost"
 FAR, EXACT = 2 ** 32, 2 ** 53
 NO_CHECKPOINTS = ("-raft-snap-int", "1h")
 
