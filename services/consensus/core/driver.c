@@ -249,6 +249,7 @@ void driver_persisted(driver *d, const raft_persisted *persisted) {
 void driver_storage_failed(driver *d) { d->has_failed = true; }
 void driver_set_feature_level(driver *d, uint32_t level) { d->feature_level = level; }
 uint32_t driver_feature_level(const driver *d) { return d->feature_level; }
+void driver_forbid_jumps(driver *d, bool forbidden) { d->jumps_forbidden = forbidden; }
 raft_index driver_members_known(const driver *d) { return d->members_known; }
 
 void driver_stop(driver *d) { d->stopping = true; }

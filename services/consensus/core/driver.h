@@ -133,6 +133,8 @@ void driver_refuse_waiting(driver *d, answer_reason reason, const char *text);
  * run (record.h). It is 1 at first. */
 void driver_set_feature_level(driver *d, uint32_t level);
 uint32_t driver_feature_level(const driver *d);
+/* Witnesses don't count for that level, but they must be able to read a jump. While one cannot, none is made. */
+void driver_forbid_jumps(driver *d, bool forbidden);
 /* The highest feature level that a leader's writes have shown since the start; 0: none, or one below ACCESS_LEVEL. */
 uint32_t driver_logged_level(const driver *d);
 raft_index driver_members_known(const driver *d); /* as in driver_options */
@@ -225,7 +227,10 @@ typedef struct driver_append {
         bool in_memory;            /* driver_entry_piece() has first; else read the entries from disk */
 } driver_append;
 bool driver_next_append(const driver *d, raft_id to, driver_append *ret_append);
-void driver_append_sent(driver *d, raft_id to, uint64_t count, uint64_t bytes, uint64_t now_us); /* count: of indexes */
+/* Ask before sending entries. True: the append would begin inside a jump, and the next one begins before it. */
+bool driver_append_is_void(driver *d, const driver_append *a, const uint8_t *first_record);
+/* count: of indexes. */
+void driver_append_sent(driver *d, raft_id to, uint64_t count, uint64_t bytes, uint64_t now_us);
 
 /* A proposal on its way from a follower to the leader. It is good for one term only (hazard 23).
  * seed becomes that of the record: random() uses it, and the follower recognises its entry by it. */

@@ -161,21 +161,8 @@ static rq_err receive_append(driver *d, const raft_message *m, rq_bytes records)
         return r;
 }
 
-/* A leader that looks for the end of a conflict may probe an index that its own jump has skipped. */
-static bool begins_inside_jump(const raft_message *m, rq_bytes records) {
-        record_header h;
-        return records.size >= RECORD_HEADER_BYTES && (records.data[11] & RECORD_JUMP) != 0 &&
-               record_header_decode(records.data, &h) >= 0 && record_previous_index(&h) < m->append.previous_index &&
-               m->append.previous_index < h.index;
-}
-
 rq_err driver_receive(driver *d, const raft_message *message, rq_bytes records, uint64_t now_us) {
         driver_set_now(d, now_us);
-        if (message->type == RAFT_MSG_APPEND && begins_inside_jump(message, records)) {
-                raft_message probe = *message;
-                probe.append.count = 0;
-                return receive_append(d, &probe, (rq_bytes) {0});
-        }
         if (message->type == RAFT_MSG_APPEND)
                 return receive_append(d, message, records);
         if (records.size > 0)
@@ -233,6 +220,14 @@ bool driver_next_append(const driver *d, raft_id to, driver_append *ret_append) 
         if (!a.in_memory && a.last >= held)
                 a.last = held - 1; /* the disk may not have more */
         *ret_append = a;
+        return true;
+}
+
+bool driver_append_is_void(driver *d, const driver_append *a, const uint8_t *first_record) {
+        const raft_index previous = record_peek_previous_index(first_record);
+        if (previous == a->message.append.previous_index)
+                return false;
+        raft_probe_after(d->raft, a->message.to, previous);
         return true;
 }
 

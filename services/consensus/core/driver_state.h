@@ -50,6 +50,7 @@ struct driver {
         rq_hash_key seed_key;
         uint64_t spare_seed; /* 0: none */
         bool stopping, witness;
+        bool jumps_forbidden;
         bool was_recovered;    /* as in driver_options */
 
         uint64_t now_us;

@@ -105,7 +105,7 @@ static bool precedes_recovery(const driver *d, raft_term last_term) {
 }
 
 static uint64_t indexes_to_skip(driver *d, raft_index last) {
-        if (d->feature_level < INDEX_JUMP_LEVEL)
+        if (d->feature_level < INDEX_JUMP_LEVEL || d->jumps_forbidden)
                 return 0;
         return index_jump_skipped(last, wall_now_us(d), rq_rng_next(&d->rng));
 }

@@ -41,11 +41,22 @@ const member *roster_lacks_witness(const struct roster *r, const membership *m) 
         return NULL;
 }
 
+static bool has_witness_below(const struct roster *r, uint32_t level) {
+        const membership *m = node_members(r->node);
+        for (uint32_t i = 0; m != NULL && i < m->count; i++) {
+                const uint32_t said = old_copies_level_of(r->old_copies, &m->members[i].disk_uuid);
+                if (m->members[i].witness && said != 0 && said < level)
+                        return true;
+        }
+        return false;
+}
+
 void roster_update_level(struct roster *r) {
         const char *oldest;
         const uint32_t level = roster_lowest_level(r, &oldest);
         r->node->state_dirty |= level != driver_feature_level(r->node->driver); /* the gateways are to know */
         driver_set_feature_level(r->node->driver, level);
+        driver_forbid_jumps(r->node->driver, has_witness_below(r, INDEX_JUMP_LEVEL));
         if (r->node->peers != NULL) /* else the node is starting */
                 peers_set_level(r->node->peers, level);
 }

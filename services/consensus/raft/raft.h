@@ -197,6 +197,10 @@ bool raft_next_append(const raft *r, raft_id to, raft_message *ret_message, uint
 /* It is on its way, with entries that take so many indexes. */
 void raft_append_sent(raft *r, raft_id to, uint64_t count, uint64_t bytes, uint64_t now_us);
 
+/* Call this instead of sending an append that would begin among the indexes that an entry skips. previous: the index
+ * of the entry before that one. The core knows no gaps, so its guess after a rejection can fall into one. */
+void raft_probe_after(raft *r, raft_id to, raft_index previous);
+
 /* If this node becomes the leader, the first entry of its term skips so many indexes. */
 void raft_set_first_skipped(raft *r, uint64_t skipped);
 

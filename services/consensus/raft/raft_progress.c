@@ -13,7 +13,7 @@
 static void forget_flights(raft_peer *p) {
         p->flight_first = p->flight_count = 0;
         p->flight_bytes = 0;
-        p->probe_sent = p->probe_repeated = p->probe_empty = p->stalled = false;
+        p->probe_sent = p->probe_repeated = p->probe_empty = p->probe_guessed = p->stalled = false;
         p->probe_last = 0;
         p->probe_bytes = 0;
 }
@@ -81,7 +81,8 @@ void raft_progress_check_base(raft *r, raft_peer *p) {
 
 void raft_progress_link_lost(raft *r, raft_peer *p) {
         raft_pace_reset(p);
-        if (p->state == RAFT_SNAPSHOT)
+        /* A guess may be inside a jump, which shows only if the probe has entries (raft_probe_after()). */
+        if (p->state == RAFT_SNAPSHOT || (p->probe_guessed && !p->probe_sent))
                 return;
         /* Only one of its connections may have broken, and what was on its way may have arrived. */
         if (p->probe_last != 0) {
@@ -139,6 +140,13 @@ void raft_progress_rejected(raft *r, raft_peer *p, const raft_message *m) {
         p->rejected_last = raft_max(p->rejected_last, last_sent(p));
         raft_index hint = raft_min(m->append_reply.hint_index, index - 1);
         probe_from(r, p, raft_trail_fit(&r->trail, hint, m->append_reply.hint_term) + 1);
+        p->probe_guessed = true;
+}
+
+void raft_probe_after(raft *r, raft_id to, raft_index previous) {
+        raft_peer *p = raft_peer_of(r, to);
+        assert(p != NULL && p->state == RAFT_PROBE && p->match <= previous && previous + 1 < p->next);
+        probe_from(r, p, previous + 1);
 }
 
 void raft_progress_heard(raft *r, raft_peer *p, raft_index index) {

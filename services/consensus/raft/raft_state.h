@@ -45,6 +45,7 @@ typedef struct raft_peer {
         raft_index match, next;
         bool probe_sent, probe_repeated;
         bool probe_empty;              /* the member may have the next entries, or lack earlier ones */
+        bool probe_guessed;            /* next follows from the hint of a rejection */
         raft_index probe_last;         /* of its entries */
         uint64_t probe_bytes;
         raft_index rejected_last;      /* rejections of earlier appends may still come, up to this index */

@@ -125,6 +125,8 @@ static rq_err send_records(struct replication *rep, const raft_message *message,
 static rq_err send_from_memory(struct replication *rep, driver_append *append) {
         driver_pieces pieces;
         driver_entry_pieces(rep->node->driver, append->first, append->last, append->bytes_max, &pieces);
+        if (driver_append_is_void(rep->node->driver, append, pieces.v[0].data))
+                return RQ_OK;
         append->message.append.count = pieces.entry_count;
         rq_err r = send_records(rep, &append->message, pieces.v, pieces.count);
         if (r >= 0)
@@ -153,6 +155,10 @@ static rq_err send_from_disk(struct replication *rep, driver_append *append) {
                                 rep->unreadable = true;
                 }
                 return r;
+        }
+        if (driver_append_is_void(rep->node->driver, append, records.data)) {
+                storage_end_reading(rep->storage);
+                return RQ_OK;
         }
         append->message.append.count = count;
         r = send_records(rep, &append->message, &records, 1);

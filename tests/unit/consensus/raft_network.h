@@ -21,8 +21,22 @@ enum { HEARTBEAT = 100000, ELECTION = 1000000, STALL = 3000000, QUIET = 1000000 
 typedef struct held {
         raft_term term;
         uint32_t bytes;
-        int configuration;
-} held; /* configuration: 1-based place in the pool; 0: none */
+        int configuration;        /* 1-based place in the pool; 0: none */
+        uint64_t skipped, jumped; /* by this entry; by all up to it */
+} held;
+
+/* The arrays of a node and their bounds count slots, one for each entry. A jump skips a multiple of JUMP indexes, so
+ * an entry's index tells its slot. Without jumps the two are equal. */
+#define JUMP (UINT64_C(1) << 36)
+
+static raft_index index_at(const held *log, raft_index slot) { return slot + log[slot].jumped; }
+
+/* Fails for an index inside a gap. */
+static raft_index slot_of(const held *log, raft_index index) {
+        assert_true(index % JUMP < LOG_MAX);
+        assert_int_equal(index_at(log, index % JUMP), index);
+        return index % JUMP;
+}
 
 typedef struct disk_write {
         bool hard;
@@ -122,7 +136,7 @@ static raft_options options_of(network *w, raft_id id) {
                 .quiet_us = QUIET,
                 .term = n->disk_term,
                 .vote = n->disk_vote,
-                .base_index = n->disk_base,
+                .base_index = index_at(n->disk, n->disk_base),
                 .base_term = n->disk_base_term,
                 .uncommitted_bytes_max = 10000,
                 .tail_entries_max = 256,
@@ -148,11 +162,11 @@ static void start(network *w, raft_id id) {
         assert_int_equal(raft_init(n->memory, &o, base, n->disk_base_configuration_index, n->runs, RUNS, &n->raft),
                          RQ_OK);
         for (raft_index i = n->disk_base + 1; i <= n->disk_last; i++)
-                assert_int_equal(raft_restore(n->raft, n->disk[i].term, i, n->disk[i].bytes), RQ_OK);
+                assert_int_equal(raft_restore(n->raft, n->disk[i].term, index_at(n->disk, i), n->disk[i].bytes), RQ_OK);
         for (raft_index i = n->disk_base + 1; i <= n->disk_last; i++)
                 if (n->disk[i].configuration != 0)
-                        assert_int_equal(raft_restore_configuration(n->raft, i, &w->pool[n->disk[i].configuration - 1]),
-                                         RQ_OK);
+                        assert_int_equal(raft_restore_configuration(n->raft, index_at(n->disk, i),
+                                                                    &w->pool[n->disk[i].configuration - 1]), RQ_OK);
         assert_int_equal(raft_restored(n->raft), RQ_OK);
         memcpy(n->log, n->disk, sizeof n->log);
         n->last = n->disk_last;
@@ -216,15 +230,16 @@ static void watch_leader(network *w, raft_id id) {
                 return;
         assert_true(w->leaders[term] == 0 || w->leaders[term] == id); /* election safety */
         if (w->leaders[term] == 0) /* leader completeness */
-                for (raft_index i = raft_trail_of(n->raft)->base_index + 1; i <= w->committed_last; i++)
-                        assert_int_equal(raft_trail_term_at(raft_trail_of(n->raft), i), w->committed[i]);
+                for (raft_index i = raft_trail_of(n->raft)->base_index % JUMP + 1; i <= w->committed_last; i++)
+                        assert_int_equal(raft_trail_term_at(raft_trail_of(n->raft), index_at(n->log, i)),
+                                         w->committed[i]);
         w->leaders[term] = id;
 }
 
 static void watch_commit(network *w, raft_id id) {
         node *n = node_of(w, id);
-        raft_index commit = raft_commit_of(n->raft);
-        for (raft_index i = raft_trail_of(n->raft)->base_index + 1; i <= commit; i++) {
+        raft_index commit = slot_of(n->log, raft_commit_of(n->raft));
+        for (raft_index i = raft_trail_of(n->raft)->base_index % JUMP + 1; i <= commit; i++) {
                 if (i > w->committed_last) {
                         w->committed_last = i;
                         w->committed[i] = n->log[i].term;
@@ -245,11 +260,12 @@ static void watch_promise(network *w, const raft_message *m) {
         if (index == 0)
                 return;
         assert_int_equal(n->disk_term, m->term);
+        index = slot_of(n->disk, index);
         assert_true(index <= n->disk_last);
         node *leader = node_of(w, m->to);
         if (leader->up && raft_role_of(leader->raft) == RAFT_LEADER && raft_term_of(leader->raft) == m->term)
                 for (raft_index i = n->disk_base + 1; i <= index; i++)
-                        assert_true(i <= raft_trail_of(leader->raft)->base_index ||
+                        assert_true(i <= raft_trail_of(leader->raft)->base_index % JUMP ||
                                     n->disk[i].term == leader->log[i].term);
 }
 
@@ -311,27 +327,30 @@ static const char *describe(const raft_message *m, char text[static 128]) {
         return text;
 }
 
+static void add_entry(node *n, held entry) {
+        entry.jumped = n->log[n->last].jumped + entry.skipped;
+        n->log[++n->last] = entry;
+}
+
 static void take_entries(network *w, node *n, const raft_event *event, const held *event_entries) {
         raft_output *o = &n->out;
         assert_true(o->accepted_first == 0 || event_entries != NULL);
         if (o->accepted_first != 0 && event_entries != NULL) {
-                n->last = o->accepted_first - 1;
+                n->last = slot_of(n->log, o->accepted_first - 1);
                 for (uint32_t i = o->accepted_skip; i < event->message.message->append.count; i++)
-                        n->log[++n->last] = event_entries[i];
+                        add_entry(n, event_entries[i]);
         }
-        if (o->appended_index != 0) {
-                n->last = o->appended_index;
-                n->log[n->last] = (held) {
-                        .term = o->appended_term,
+        if (o->appended_index != 0)
+                add_entry(n, (held) {
+                        .term = o->appended_term, .skipped = o->appended_index - index_at(n->log, n->last) - 1,
                         .configuration = o->appended_configuration == NULL ? 0 : pooled(w, o->appended_configuration),
-                };
-        }
-        for (uint32_t i = 0; i < o->proposed_count; i++) {
-                n->last = o->proposed_first + i;
-                n->log[n->last] = (held) { .term = raft_term_of(n->raft), .bytes = event->propose.entries[i].bytes };
-        }
+                });
+        assert_true(o->proposed_count == 0 || o->proposed_first == index_at(n->log, n->last) + 1);
+        for (uint32_t i = 0; i < o->proposed_count; i++)
+                add_entry(n, (held) { .term = raft_term_of(n->raft), .bytes = event->propose.entries[i].bytes,
+                                      .skipped = event->propose.entries[i].skipped });
         assert_true(n->last < LOG_MAX - 2 * BATCH);
-        assert_int_equal(n->last, raft_trail_of(n->raft)->last);
+        assert_int_equal(index_at(n->log, n->last), raft_trail_of(n->raft)->last);
 }
 
 static void queue_write(node *n) {
@@ -343,8 +362,8 @@ static void queue_write(node *n) {
         *d = (disk_write) { .hard = o->persist.hard,
                            .term = o->persist.term,
                            .vote = o->persist.vote,
-                           .first = o->persist.first,
-                           .last = o->persist.last,
+                           .first = o->persist.first == 0 ? 0 : slot_of(n->log, o->persist.first - 1) + 1,
+                           .last = o->persist.first == 0 ? 0 : slot_of(n->log, o->persist.last),
                            .when_durable = o->persist.when_durable };
         if (d->first != 0) {
                 d->entries = calloc((size_t) (d->last - d->first + 1), sizeof *d->entries);
@@ -358,7 +377,7 @@ static void note_reads(network *w, node *n) {
                 n->ready_round = o->reads_ready_round;
                 n->ready_index = o->reads_ready_index;
                 if (n->floor_round != 0 && n->ready_round >= n->floor_round) { /* linearizable */
-                        assert_true(n->ready_index >= n->read_floor);
+                        assert_true(n->ready_index % JUMP >= n->read_floor);
                         n->floor_round = 0;
                 }
                 say(w, "%d reads at %d\n", (int) (n - w->nodes) + 1, (int) n->ready_index);
@@ -409,6 +428,7 @@ static rq_err deliver_letter(network *w, const letter *l) {
         for (uint32_t i = 0; m->type == RAFT_MSG_APPEND && i < m->append.count; i++)
                 entries[i] = (raft_entry) { .term = l->entries[i].term,
                                            .bytes = l->entries[i].bytes,
+                                           .skipped = l->entries[i].skipped,
                                            .configuration = l->entries[i].configuration == 0
                                                                     ? NULL
                                                                     : &w->pool[l->entries[i].configuration - 1] };
@@ -457,16 +477,26 @@ static bool fetch_appends(network *w, raft_id from) {
                 if (!n->up || w->wire_count >= WIRE_MAX / 2 ||
                     !raft_next_append(n->raft, to, &m, &count_max, &bytes_max))
                         continue;
-                const held *first = &n->log[m.append.previous_index + 1];
-                for (; m.append.count < count_max && m.append.count < BATCH; m.append.count++) {
+                raft_index before = n->last;
+                while (index_at(n->log, before) > m.append.previous_index)
+                        before--;
+                any = true;
+                if (index_at(n->log, before) != m.append.previous_index) {
+                        assert_true(count_max > 0); /* otherwise a driver would not notice the gap */
+                        raft_probe_after(n->raft, to, index_at(n->log, before));
+                        continue;
+                }
+                const held *first = &n->log[before + 1];
+                for (; index_at(n->log, before + m.append.count) < m.append.previous_index + count_max &&
+                       m.append.count < BATCH; m.append.count++) {
                         if (m.append.count > 0 && bytes + first[m.append.count].bytes > bytes_max)
                                 break;
                         bytes += first[m.append.count].bytes;
                 }
-                raft_append_sent(n->raft, to, m.append.count, bytes, w->now_us);
+                const raft_index last = index_at(n->log, before + m.append.count);
+                raft_append_sent(n->raft, to, last - m.append.previous_index, bytes, w->now_us);
                 assert_null(raft_check(n->raft));
                 post(w, &m, first);
-                any = true;
         }
         return any;
 }
@@ -607,31 +637,30 @@ __attribute__((unused)) static raft_progress_view progress(network *w, raft_id l
 /* The snapshot that this member needs, by magic: the leader's committed log. */
 __attribute__((unused)) static void ship_snapshot(network *w, raft_id leader, raft_id to) {
         node *from = node_of(w, leader), *n = node_of(w, to);
-        raft_index index = raft_commit_of(from->raft), configuration_index = 0;
+        const raft_index index = raft_commit_of(from->raft), slot = slot_of(from->log, index);
         int configuration = from->disk_base_configuration;
-        configuration_index = from->disk_base_configuration_index;
-        for (raft_index i = from->disk_base + 1; i <= index; i++)
+        raft_index configuration_index = from->disk_base_configuration_index;
+        for (raft_index i = from->disk_base + 1; i <= slot; i++)
                 if (from->log[i].configuration != 0) {
                         configuration = from->log[i].configuration;
-                        configuration_index = i;
+                        configuration_index = index_at(from->log, i);
                 }
         while (write_one(w, to))
                 ; /* a log that is replaced has no writer */
-        bool keeps = raft_trail_term_at(raft_trail_of(n->raft), index) == from->log[index].term;
+        bool keeps = raft_trail_term_at(raft_trail_of(n->raft), index) == from->log[slot].term;
         raft_event event = { .type = RAFT_EV_INSTALLED, .now_us = w->now_us, .installed = {
-                .index = index, .term = from->log[index].term, .configuration_index = configuration_index,
+                .index = index, .term = from->log[slot].term, .configuration_index = configuration_index,
                 .configuration = configuration == 0 ? NULL : &w->pool[configuration - 1] } };
-        if (index <= raft_trail_of(n->raft)->base_index || from->log[index].term > raft_term_of(n->raft))
+        if (index <= raft_trail_of(n->raft)->base_index || from->log[slot].term > raft_term_of(n->raft))
                 return;
-        for (raft_index i = 1; i <= index; i++)
+        for (raft_index i = 1; i <= slot; i++)
                 n->log[i] = n->disk[i] = from->log[i];
-        if (!keeps) {
-                n->last = n->disk_last = index;
-        }
-        if (n->disk_last < index)
-                n->disk_last = index;
-        n->disk_base = index;
-        n->disk_base_term = from->log[index].term;
+        if (!keeps)
+                n->last = n->disk_last = slot;
+        if (n->disk_last < slot)
+                n->disk_last = slot;
+        n->disk_base = slot;
+        n->disk_base_term = from->log[slot].term;
         n->disk_base_configuration = configuration;
         n->disk_base_configuration_index = configuration_index;
         assert_int_equal(raft_step(n->raft, &event, &n->out), RQ_OK);
@@ -645,14 +674,16 @@ __attribute__((unused)) static rq_err compact(network *w, raft_id id, raft_index
         node *n = node_of(w, id);
         raft_term term = raft_trail_term_at(raft_trail_of(n->raft), index);
         rq_err r = step(w, id, (raft_event) { .type = RAFT_EV_COMPACTED, .compacted_index = index });
-        if (r < 0 || index <= n->disk_base)
+        if (r < 0 || index <= index_at(n->disk, n->disk_base))
                 return r;
-        for (raft_index i = n->disk_base + 1; i <= index; i++)
+        const raft_index slot = slot_of(n->log, index);
+        for (raft_index i = n->disk_base + 1; i <= slot; i++)
                 if (n->log[i].configuration != 0) {
                         n->disk_base_configuration = n->log[i].configuration;
-                        n->disk_base_configuration_index = i;
+                        n->disk_base_configuration_index = index_at(n->log, i);
                 }
-        n->disk_base = index;
+        n->disk[slot] = n->log[slot];
+        n->disk_base = slot;
         n->disk_base_term = term;
         return r;
 }

@@ -6,6 +6,7 @@
 #include "seed.h"
 
 static uint64_t random_state;
+static bool with_jumps;
 
 static uint32_t draw(uint32_t below) {
         random_state ^= random_state << 13;
@@ -49,6 +50,16 @@ static void move_message(network *w) {
                 assert_int_equal(deliver_letter(w, &l), RQ_OK);
 }
 
+static uint64_t random_skip(uint32_t one_in) { return draw(one_in) == 0 ? JUMP * (1 + draw(3)) : 0; }
+
+static void propose_with_jumps(network *w, raft_id id) {
+        raft_entry entries[4];
+        const uint32_t count = 1 + draw(4);
+        for (uint32_t i = 0; i < count; i++)
+                entries[i] = (raft_entry) { .bytes = draw(300), .skipped = random_skip(4) };
+        (void) step(w, id, (raft_event) { .type = RAFT_EV_PROPOSE, .propose = { .entries = entries, .count = count } });
+}
+
 static void leader_action(network *w, raft_id id, bool churn) {
         switch (draw(60)) {
         case 0:
@@ -74,7 +85,10 @@ static void leader_action(network *w, raft_id id, bool churn) {
                 }
                 break;
         default:
-                (void) propose(w, id, 1 + draw(4), draw(300));
+                if (with_jumps)
+                        propose_with_jumps(w, id);
+                else
+                        (void) propose(w, id, 1 + draw(4), draw(300));
         }
 }
 
@@ -102,6 +116,8 @@ static void act(network *w, bool churn, uint32_t fault) {
         raft_id id = any_node(w);
         uint32_t what = draw(100);
         node *n = node_of(w, id);
+        if (with_jumps && n->up)
+                raft_set_first_skipped(n->raft, random_skip(2));
         if (what < 40)
                 move_message(w);
         else if (what < 56)
@@ -191,11 +207,20 @@ static void test_members_come_and_go(void **state) {
                 run(seed, 5, true, 30000);
 }
 
+static void test_jumps(void **state) {
+        (void) state;
+        with_jumps = true;
+        for (uint64_t seed = 1; seed <= seeds(); seed++)
+                run(seed, seed % 3 == 0 ? 3 : 5, seed % 3 == 1, 20000);
+        with_jumps = false;
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_three),
                 cmocka_unit_test(test_five),
                 cmocka_unit_test(test_members_come_and_go),
+                cmocka_unit_test(test_jumps),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
