@@ -20,6 +20,8 @@ void check_bounds(world *w, const sim_node *n) {
         const raft *r = driver_raft(n->driver);
         const raft_trail *trail = raft_trail_of(r);
         uint64_t tail = trail->last - raft_appliable_of(r);
+        for (raft_index i = trail->last; tail > DRIVER_TAIL_ENTRIES_MAX && i > raft_appliable_of(r); i--)
+                tail -= node_shadow(n, i)->kind == SHADOW_FILLER;
         if (driver_memory_bytes(n->driver) > ENTRIES_BYTES + 2ull * DRIVER_PENDING_BYTES_MAX)
                 world_fail(w, "bounds", "node %u holds %lu bytes of records", n->number,
                            (unsigned long) driver_memory_bytes(n->driver));

@@ -42,6 +42,9 @@ static void learn(world *w, const sim_node *n, raft_index index) {
                 check_request_committed(w, index, new.request);
         if (new.kind == RECORD_CONFIGURATION)
                 check_configuration_committed(w, index, new.chain);
+        w->checks.jumps += new.kind != SHADOW_FILLER && index > 1 &&
+                           checks_committed(w, index - 1)->kind == SHADOW_FILLER;
+        w->checks.skipped += new.kind == SHADOW_FILLER;
         w->checks.has_latest_feature |= new.kind == RECORD_SQL && new.request == 0;
 }
 

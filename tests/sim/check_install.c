@@ -20,6 +20,8 @@ void check_install_ordered(world *w, const sim_node *n) {
 void check_snapshot_installed(world *w, const sim_node *n, const store_state *image) {
         const committed_entry *entry = checks_committed(w, image->applied);
         w->checks.installs++;
+        if (entry != NULL && entry->kind == SHADOW_FILLER)
+                world_fail(w, "jumps", "node %u installs a snapshot from inside a gap", n->number);
         w->checks.spread |= image->odd;
         if (entry == NULL || entry->term != image->term)
                 world_fail(w, "install", "node %u: the snapshot of index %lu, term %lu is of no committed entry",

@@ -72,6 +72,8 @@ void check_told_old_copy(world *w, const sim_node *n, unsigned by) {
 
 void checks_recover(world *w, const sim_node *survivor) {
         const raft_index kept = node_holds(w, survivor);
+        for (raft_index i = kept + 1; i <= checks_commit(w); i++)
+                w->checks.skipped -= checks_committed(w, i)->kind == SHADOW_FILLER;
         w->checks.committed.size = kept * sizeof(committed_entry);
         w->checks.is_recovering = true;
         w->checks.recovered_index = survivor->durable;

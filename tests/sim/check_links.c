@@ -21,8 +21,8 @@ void check_heartbeat_sent(world *w, sim_node *n, const raft_message *m) {
         n->heard.at_us = w->now_us;
 }
 
-static void check_append_arrived(world *w, sim_node *n, const raft_message *m) {
-        const raft_index last = m->append.previous_index + m->append.count;
+static void check_append_arrived(world *w, sim_node *n, const raft_message *m, rq_bytes records) {
+        const raft_index last = record_peek_index(records_last(records));
         if (n->heard.append_term == m->term && m->append.previous_index < n->heard.append_last &&
             w->o.mode != WORLD_WILD)
                 world_fail(w, "links", "node %u gets entry %lu twice in term %lu", n->number,
@@ -33,11 +33,11 @@ static void check_append_arrived(world *w, sim_node *n, const raft_message *m) {
         }
 }
 
-void check_arrived(world *w, sim_node *n, const raft_message *m) {
+void check_arrived(world *w, sim_node *n, const raft_message *m, rq_bytes records) {
         if (m->term != raft_term_of(driver_raft(n->driver)) || raft_storage_failed(driver_raft(n->driver)))
                 return;
         if (m->type == RAFT_MSG_APPEND && m->append.count > 0)
-                check_append_arrived(w, n, m);
+                check_append_arrived(w, n, m, records);
         const void *commit = m->type == RAFT_MSG_HEARTBEAT ? rq_table_get(&w->checks.heartbeats, key_of(m)) : NULL;
         if (commit != NULL)
                 hear(w, n, (raft_index) (uintptr_t) commit);

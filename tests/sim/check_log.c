@@ -3,7 +3,7 @@
  * comparison an entry is enough. */
 #include "base/assert.h"
 #include "base/checksum.h"
-#include "membership/recovery.h"
+#include "index_jump.h"
 #include "world.h"
 
 void checks_done(checks *c) {
@@ -23,6 +23,9 @@ void check_appended(world *w, const sim_node *n, raft_index index) {
         const shadow_entry *entry = node_shadow(n, index), *before = node_shadow(n, index - 1);
         uint64_t key = rq_hash_mix(rq_hash_mix(0, index), entry->term);
         key = rq_hash_mix(key, rq_get_u64(n->database_id.bytes)); /* bootstraps may compete */
+        check_jump_appended(w, n, index);
+        if (entry->kind == SHADOW_FILLER)
+                return;
         check_feature_level(w, n, index);
         void *known = rq_table_get(&w->checks.chains, key);
         if (known == NULL)

@@ -41,6 +41,7 @@ typedef struct checks {
         uint64_t configuration;  /* chain of the one that was committed last */
         uint64_t leader_changes;
         uint64_t installs, rebases;
+        uint64_t jumps, skipped; /* committed jumps, and the indexes that they skip */
         uint64_t set_aside;      /* databases */
         bool has_sole_source;    /* wrong rows were sent while no other member had a usable database */
         bool spread;             /* one that differed, before anybody knew it: who is right isn't known any more */
@@ -111,6 +112,11 @@ void check_told_old_copy(world *w, const sim_node *n, unsigned by);
 /* All nodes are off. From now on only this node's log counts, and later entries are lost. */
 void checks_recover(world *w, const sim_node *survivor);
 
+/* check_jumps.c: no position is inside a gap; a recovered cluster reuses no index. */
+void check_not_skipped(world *w, const sim_node *n, const char *what, raft_index index);
+void check_positions(world *w, const sim_node *n);
+void check_jump_appended(world *w, const sim_node *n, raft_index index);
+
 /* check_witness.c: a witness keeps what a full voter lacks. */
 void check_witness_state(world *w, const sim_node *n);
 void check_witness_drops(world *w, const sim_node *n, raft_index last, bool says_full);
@@ -129,7 +135,7 @@ void check_result(world *w, uint64_t number, const sim_request *r, bool counts);
 
 /* check_links.c: no entry arrives twice; what a read with freshness_strict must see if it is asked now. */
 void check_heartbeat_sent(world *w, sim_node *n, const raft_message *m);
-void check_arrived(world *w, sim_node *n, const raft_message *m);
+void check_arrived(world *w, sim_node *n, const raft_message *m, rq_bytes records);
 raft_index check_strict_floor(const world *w, const sim_node *n, uint64_t freshness_us);
 
 /* check_bounds.c: memory and windows. */

@@ -35,6 +35,7 @@ typedef enum event_type {
         EVENT_RELIST,   /* preformed.h */
         EVENT_OPERATOR,
         EVENT_REPAIR,   /* repairs.h */
+        EVENT_JUMP,     /* jumps.h */
 } event_type;
 
 typedef struct event {

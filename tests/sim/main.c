@@ -163,7 +163,7 @@ static bool run_one(const options *o, const world_options *world_o, world_result
 typedef struct totals { uint64_t seeds, steps, virtual_us, leaders, messages, writes, reads, horizon_reads, committed,
         restarts, installs, rebases, with_snapshots, set_aside, witnesses, witness_terms;
         uint64_t operations[OPERATIONS_COUNT];
-        uint64_t repaired, wrong_copies, confirmed;
+        uint64_t jumps, repaired, wrong_copies, confirmed;
 } totals;
 
 static void print_totals(const totals *t, double seconds) {
@@ -179,8 +179,8 @@ static void print_totals(const totals *t, double seconds) {
                       t->set_aside, t->witnesses, t->witness_terms);
         for (int i = 0; i < OPERATIONS_COUNT; i++)
                 (void) printf("%s%s %" PRIu64, i == 0 ? "operations: " : ", ", operations[i].name, t->operations[i]);
-        (void) printf("\nrepairs: %" PRIu64 ", from a wrong source %" PRIu64 ", confirmed %" PRIu64 "\n", t->repaired,
-                      t->wrong_copies, t->confirmed);
+        (void) printf("\nrepairs: %" PRIu64 ", from a wrong source %" PRIu64 ", confirmed %" PRIu64
+                      "; index jumps: %" PRIu64 "\n", t->repaired, t->wrong_copies, t->confirmed, t->jumps);
         (void) fflush(stdout);
 }
 
@@ -199,6 +199,7 @@ static void count(totals *t, const world_result *r) {
         t->restarts += r->restarts;
         t->installs += r->installs;
         t->rebases += r->rebases;
+        t->jumps += r->jumps;
         t->set_aside += r->set_aside;
         t->repaired += r->repairs.repaired;
         t->wrong_copies += r->repairs.wrong_copies;

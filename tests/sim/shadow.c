@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "index_jump.h"
 #include "membership/founding.h"
 #include "peer/peer_seal.h"
 #include "world.h"
@@ -34,10 +35,19 @@ raft_index node_holds(const world *w, const sim_node *n) {
 
 /* --- entries ---------------------------------------------------------------- */
 
+static void add_fillers(sim_node *n, const shadow_entry *jump, uint64_t count) {
+        const shadow_entry *before = node_shadow(n, node_shadow_last(n));
+        const bool keeps_clock = before != NULL && recovery_term(before->term) == recovery_term(jump->term);
+        const shadow_entry filler = { .term = jump->term, .chain = ~jump->chain | 1, .kind = SHADOW_FILLER,
+                                      .clock_us = keeps_clock ? before->clock_us : 0 };
+        for (uint64_t i = 0; i < count; i++)
+                rq_assert(rq_buf_append(&n->shadow, &filler, sizeof filler) >= 0);
+}
+
 static void add_record(world *w, sim_node *n, const uint8_t *record) {
         record_header header;
         request_body request;
-        rq_assert(record_header_decode(record, &header) >= 0 && header.index == node_shadow_last(n) + 1);
+        rq_assert(record_header_decode(record, &header) >= 0 && record_previous_index(&header) == node_shadow_last(n));
         const rq_bytes body = rq_bytes_of(record + RECORD_HEADER_BYTES, header.body_bytes);
         shadow_entry entry = {
                 .term = header.term, .clock_us = header.clock_us, .kind = header.kind, .level = header.feature_level,
@@ -49,6 +59,7 @@ static void add_record(world *w, sim_node *n, const uint8_t *record) {
                 entry.level = ID_FLOORS_LEVEL;
         if (entry.kind == RECORD_CONFIGURATION)
                 check_configuration_seen(w, header.index, entry.chain, body);
+        add_fillers(n, &entry, header.skipped);
         rq_assert(rq_buf_append(&n->shadow, &entry, sizeof entry) >= 0);
 }
 
@@ -88,9 +99,13 @@ static void observe(world *w, sim_node *n) {
                            (unsigned long) n->seen_commit, (unsigned long) commit);
         }
         check_bounds(w, n);
+        check_positions(w, n);
 }
 
 static void follow_entries(world *w, sim_node *n, const driver_plan *plan) {
+        check_not_skipped(w, n, "the index before a write", plan->first - 1);
+        if (w->failed)
+                return;
         if (plan->first <= node_shadow_last(n))
                 n->shadow.size = (plan->first - n->shadow_base - 1) * sizeof(shadow_entry);
         if (plan->first <= n->durable)

@@ -10,6 +10,8 @@
 typedef struct world world;
 typedef struct sim_node sim_node;
 
+enum { SHADOW_FILLER = UINT8_MAX }; /* the kind of an entry that stands for an index that a jump has skipped */
+
 typedef struct shadow_entry {
         raft_term term;
         uint64_t chain;   /* hash of this entry and all before it */

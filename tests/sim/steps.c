@@ -124,7 +124,9 @@ static void tell_vote(step *s, const raft_message *m) {
 
 static void tell_leader_heard(step *s, const raft_message *m) {
         const raft_message *reply = sent(s, RAFT_MSG_APPEND_REPLY);
-        const raft_index last = m->append.previous_index + m->append.count;
+        raft_index last = m->append.previous_index;
+        for (uint32_t i = 0; m->type == RAFT_MSG_APPEND && i < m->append.count; i++)
+                last += 1 + s->event->message.entries[i].skipped;
         if (m->type == RAFT_MSG_APPEND && (reply == NULL || !reply->append_reply.rejected) && s->r->verified >= last)
                 line(s, "Accept", ",\"term\":%" PRIu64 ",\"previous\":%" PRIu64 ",\"last\":%" PRIu64, m->term,
                      m->append.previous_index, last);
@@ -175,8 +177,9 @@ static void tell_leading(step *s) {
         const raft *r = s->r;
         const raft_message *heartbeat = sent(s, RAFT_MSG_HEARTBEAT);
         const bool configures = s->out->appended_configuration != NULL;
-        for (uint32_t i = 0; i < s->out->proposed_count; i++)
-                plain_line(s, "Propose");
+        for (uint32_t i = 0; i < s->out->proposed_count; i++) /* a jump is an entry for each of its indexes */
+                for (uint64_t k = 0; k <= s->event->propose.entries[i].skipped; k++)
+                        plain_line(s, "Propose");
         if (configures && s->event->type == RAFT_EV_CONFIGURE)
                 line(s, "Configure", "%s", members_of(r));
         if (r->commit > s->commit)

@@ -159,8 +159,8 @@ static void take_batch(world *w, sim_node *n, const Rq__Committed *body, rq_byte
         if (from_us < s->link.to_store_us) /* after what was said before, on the same link */
                 from_us = s->link.to_store_us;
         s->busy_until_us = from_us + LINK_US + (body->count == 0 ? 0 : world_random(w, APPLY_US) + 5ul * body->count);
-        s->busy_until_us += store_long_write_us(w, n, &message->batch, body->count);
-        store_route(w, n, &message->batch, body->count);
+        s->busy_until_us += store_long_write_us(w, n, records);
+        store_route(w, n, records);
         world_plan(w, s->busy_until_us - w->now_us, (event) {
                 .type = EVENT_STORE_BATCH, .node = (uint8_t) n->number, .tag = s->incarnation, .data = message,
         });
@@ -253,6 +253,9 @@ static bool apply(world *w, sim_node *n, const uint8_t *record) {
         database_record inner;
         rq_err r = record_decode(rq_bytes_of(record, record_peek_bytes(record)), &header, &body);
         rq_assert(r >= 0);
+        if (record_previous_index(&header) != s->now.applied)
+                world_fail(w, "store", "node %u: entry %lu comes to a store at %lu", n->number,
+                           (unsigned long) header.index, (unsigned long) s->now.applied);
         const bool omitted = is_left_out(s, header.index),
                    is_write = header.kind == RECORD_SQL && request_decode(body, &request);
         if (!omitted && is_write && is_deadly(w, n, request.number)) {

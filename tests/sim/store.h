@@ -145,11 +145,11 @@ void store_report(world *w, sim_node *n); /* APPLIED */
 bool store_differs(const world *w, const store_state *s); /* from what the log says */
 
 /* Long writes, and the read horizon (store_horizon.c). */
-uint64_t store_long_write_us(world *w, const sim_node *n, const driver_batch *batch, uint32_t count);
+uint64_t store_long_write_us(world *w, const sim_node *n, rq_bytes records);
 void store_request_horizon(world *w, sim_node *n);
 void store_on_horizon(world *w, sim_node *n, uint64_t token, rq_bytes packed);
 void store_on_visible(world *w, sim_node *n, uint64_t token, rq_bytes packed);
-void store_route(world *w, sim_node *n, const driver_batch *batch, uint32_t count);
+void store_route(world *w, sim_node *n, rq_bytes records);
 void store_close_named(world *w, sim_node *n); /* the process ends */
 /* The last entry of each named database that any store has made visible so far. */
 void store_named_floors(world *w, raft_index ret_floors[static STORE_NAMED]);

@@ -13,11 +13,11 @@ enum { LONG_WRITE_ONE_IN = 24, LONG_WRITE_US_MAX = 2500 * 1000, NAMED_LONG_ONE_I
 typedef struct queued_entry { raft_index index; uint64_t done_us; } queued_entry;
 
 /* The same entries are long on all nodes, but each node takes its own time: from none to many elections. */
-uint64_t store_long_write_us(world *w, const sim_node *n, const driver_batch *batch, uint32_t count) {
+uint64_t store_long_write_us(world *w, const sim_node *n, rq_bytes records) {
         if (!w->tuning.long_writes || w->healed || n->store.busy_until_us > w->now_us + w->tuning.election_us)
                 return 0;
-        for (raft_index index = batch->first; index < batch->first + count; index++) {
-                const uint64_t dice = rq_hash_mix(w->o.seed, index);
+        for (size_t at = 0; at < records.size; at += record_peek_bytes(records.data + at)) {
+                const uint64_t dice = rq_hash_mix(w->o.seed, record_peek_index(records.data + at));
                 if (dice % LONG_WRITE_ONE_IN != 0)
                         continue;
                 const uint64_t longest_us = w->tuning.election_us * (dice / LONG_WRITE_ONE_IN % 3 == 0 ? 12 : 1);
@@ -34,8 +34,12 @@ static unsigned named_of(const world *w, raft_index index) {
         return (unsigned) (rq_hash_mix(~w->o.seed, index) % STORE_NAMED);
 }
 
+static bool is_skipped(const world *w, raft_index index) {
+        return index <= checks_commit(w) && checks_committed(w, index)->kind == SHADOW_FILLER;
+}
+
 static raft_index last_entry_of(const world *w, unsigned named, raft_index up_to) {
-        while (up_to > 0 && named_of(w, up_to) != named)
+        while (up_to > 0 && (named_of(w, up_to) != named || is_skipped(w, up_to)))
                 up_to--;
         return up_to;
 }
@@ -54,8 +58,9 @@ static void catch_up(world *w, sim_node *n, unsigned named) {
                 w->clients.named_seen[named] = d->applied;
 }
 
-void store_route(world *w, sim_node *n, const driver_batch *batch, uint32_t count) {
-        for (raft_index index = batch->first; index < batch->first + count && w->tuning.long_writes; index++) {
+void store_route(world *w, sim_node *n, rq_bytes records) {
+        for (size_t at = 0; at < records.size && w->tuning.long_writes; at += record_peek_bytes(records.data + at)) {
+                const raft_index index = record_peek_index(records.data + at);
                 queued_entry entry = { .index = index, .done_us = w->now_us + 1 };
                 if (world_random(w, NAMED_LONG_ONE_IN) == 0)
                         entry.done_us += world_random(w, w->tuning.election_us);

@@ -1,6 +1,8 @@
 /* Shows the checkers and the trace what a node does. The linker puts each function here in front of production's
- * (--wrap), so production needs no hook. Only those of driver_forwarded() and rebase_now() inject faults. */
+ * (--wrap), so production needs no hook. Only those of driver_forwarded() and rebase_now() inject faults, and
+ * that of index_jump_skipped() shortens the jumps. */
 #include "base/assert.h"
+#include "index_jump.h"
 #include "snapshot/rebase.h"
 #include "witness/witness_log.h"
 #include "world.h"
@@ -105,7 +107,7 @@ TAP(driver_receive, rq_err, driver *d, const raft_message *message, rq_bytes rec
         if (watched() != NULL)
                 check_received(world_running(), watched(), message, r);
         if (watched() != NULL && r >= 0)
-                check_arrived(world_running(), watched(), message);
+                check_arrived(world_running(), watched(), message, records);
         return r;
 }
 
@@ -156,6 +158,11 @@ TAP(rebase_now, rq_err, const log_io *io, int dir_fd, const char *dir_path, cons
         return r;
 }
 
+TAP(index_jump_skipped, uint64_t, uint64_t last_index, uint64_t wall_us, uint64_t random) {
+        rq_assert(__real_index_jump_skipped(last_index, wall_us, random) > 0);
+        return jumps_skipped(world_running(), random);
+}
+
 /* --- what is sent ----------------------------------------------------------- */
 
 TAP(peers_send, rq_err, peers *p, const raft_message *message) {
@@ -183,6 +190,8 @@ TAP(peers_send_forward, rq_err, peers *p, const driver_forward *forward) {
 }
 
 static void trace_offer(const peer_snapshot_offer *offer) {
+        if (watched() != NULL)
+                check_not_skipped(world_running(), watched(), "the snapshot index", offer->index);
         trace_with(offer->to, (trace_record) { .event = TRACE_SNAPSHOT_OFFER, .term = offer->term,
                                                .index = offer->index, .count = offer->session });
 }

@@ -182,6 +182,7 @@ static void build(world *w) {
         faults_start(w);
         copies_start(w);
         repairs_start(w);
+        jumps_start(w);
         if (w->o.mode == WORLD_DUEL)
                 duels_start(w);
 }
@@ -239,6 +240,7 @@ static void handle(world *w, const event *e) {
         case EVENT_RELIST: preformed_on_tick(w); break;
         case EVENT_OPERATOR: operator_on_tick(w); break;
         case EVENT_REPAIR: repairs_on_tick(w); break;
+        case EVENT_JUMP: jumps_on_tick(w); break;
         case EVENT_HEAL_CUT: faults_on_heal_cut(w, e); break;
         case EVENT_HEAL_DISK: faults_on_heal_disk(w, e); break;
         case EVENT_TIMEOUT: net_on_timeout(w, e); break;
@@ -273,7 +275,8 @@ static world_result result_of(const world *w) {
                 .late_leaders = w->checks.late_leaders, .leader_changes = w->checks.leader_changes,
                 .messages = w->net.messages, .bytes = w->net.bytes,
                 .writes = w->clients.writes, .reads = w->clients.reads, .stale_weak_reads = w->clients.stale_weak_reads,
-                .committed = checks_commit(w), .installs = w->checks.installs, .rebases = w->checks.rebases,
+                .committed = checks_commit(w) - w->checks.skipped, .jumps = w->checks.jumps,
+                .installs = w->checks.installs, .rebases = w->checks.rebases,
                 .set_aside = w->checks.set_aside, .witnesses = w->tuning.witness,
                 .witness_terms = w->checks.witness_terms, .horizon_reads = w->clients.horizon_reads,
                 .repairs = w->repairs,

@@ -10,6 +10,7 @@
 #include "duels.h"
 #include "events.h"
 #include "faults.h"
+#include "jumps.h"
 #include "net.h"
 #include "node.h"
 #include "operator.h"
@@ -97,6 +98,7 @@ typedef struct world_result {
         uint64_t installs, rebases; /* databases and logs that were replaced by a snapshot */
         uint64_t witnesses, witness_terms; /* runs with one; terms in which it led */
         uint64_t horizon_reads;     /* served at the read horizon, before their commit index was applied */
+        uint64_t jumps;             /* of the index, committed */
         uint64_t set_aside;         /* databases that differed */
         repairs repairs;
         unsigned operations[OPERATIONS_COUNT];
