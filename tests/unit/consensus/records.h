@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "index_jump.h"
 #include "io/log_place.h"
 #include "io/log_recover.h"
 #include "record.h"
@@ -38,6 +39,18 @@ static inline void put_records(rq_buf *out, uint64_t first, uint64_t last, uint6
         }
 }
 
+/* One entry that skips the indexes between previous and its own. */
+static inline void put_jump(rq_buf *out, uint64_t previous, uint64_t index, uint64_t term) {
+        uint8_t head[RECORD_HEADER_BYTES];
+        record_header header = {
+                .kind = RECORD_CATALOG, .feature_level = INDEX_JUMP_LEVEL, .index = index, .term = term,
+                .skipped = index - previous - 1, .clock_us = 1000 * term + index, .database_id = test_database,
+        };
+        record_header_encode(head, &header, index_jump_body());
+        assert_int_equal(rq_buf_append(out, head, sizeof head), RQ_OK);
+        assert_int_equal(rq_buf_append_bytes(out, index_jump_body()), RQ_OK);
+}
+
 /* One configuration entry. */
 static inline void put_configuration(rq_buf *out, uint64_t index, uint64_t term, const char *text) {
         size_t body_bytes = strlen(text);
@@ -52,11 +65,10 @@ static inline void put_configuration(rq_buf *out, uint64_t index, uint64_t term,
         out->size += RECORD_HEADER_BYTES + body_bytes;
 }
 
-static inline log_write write_of(const rq_buf *records, uint64_t first, uint64_t last, uint64_t term,
-                                 uint64_t previous_term) {
+static inline log_write write_of(const rq_buf *records, uint64_t first, uint64_t last, uint64_t previous_term) {
         return (log_write) {
-                .first_index = first, .last_index = last, .previous_term = previous_term, .last_term = term,
-                .last_clock_us = 1000 * term + last, .records = rq_buf_bytes(records),
+                .first_index = first, .last_index = last, .previous_term = previous_term,
+                .records = rq_buf_bytes(records),
         };
 }
 

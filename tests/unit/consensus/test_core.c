@@ -53,6 +53,49 @@ static void test_entries_lie_behind_each_other(void **state) {
         e = entries_free(e);
 }
 
+static void jump_to(entries *e, uint64_t index) {
+        record_header h = { .kind = RECORD_CATALOG, .index = index, .skipped = index - entries_last(e) - 1, .term = 1 };
+        assert_int_equal(entries_stage(e, rq_bytes_text("j")), RQ_OK);
+        entries_accept(e, &h);
+}
+
+static void test_a_jump_is_one_entry_at_all_of_its_indexes(void **state) {
+        const uint64_t far = UINT64_C(1) << 47;
+        const size_t each = RECORD_HEADER_BYTES + 1;
+        entries *e = entries_new(10), *follower = entries_new(10);
+        uint64_t last;
+        (void) state;
+        jump_to(e, 11); /* skips nothing */
+        jump_to(e, far);
+        jump_to(e, far + 1);
+        jump_to(e, 2 * far);
+        assert_true(entries_count(e, 11, 2 * far) == 4 && entries_count(e, 12, far) == 1);
+        assert_true(entries_piece(e, 12, 12, SIZE_MAX, &last).size == each && last == far);
+        assert_true(entries_piece(e, far - 1, far + 1, SIZE_MAX, &last).size == 2 * each && last == far + 1);
+        const rq_bytes all = entries_piece(e, 11, far + 2, SIZE_MAX, &last);
+        assert_true(all.size == 4 * each && last == 2 * far);
+
+        assert_int_equal(entries_reserve(follower, 4, all.size), RQ_OK);
+        entries_take(follower, 11, all);
+        assert_int_equal(entries_last(follower), 2 * far);
+        entries_truncate(follower, 12, 2);
+        assert_true(entries_last(follower) == 11 && entries_bytes(follower) == each);
+        jump_to(follower, 12);
+        assert_true(entries_piece(follower, 12, 12, SIZE_MAX, &last).size == each && last == 12);
+
+        entries_trim(e, 2 * far); /* skipped indexes take no slots */
+        assert_int_equal(entries_first(e), 11);
+        entries_keep(e, 0);
+        entries_trim(e, 11);
+        assert_int_equal(entries_first(e), 12);
+        entries_trim(e, far);
+        assert_true(entries_first(e) == far + 1 && entries_bytes(e) == 2 * each);
+        entries_truncate(e, 12, 2);
+        assert_true(entries_first(e) == 12 && entries_last(e) == 11 && entries_bytes(e) == 0);
+        e = entries_free(e);
+        follower = entries_free(follower);
+}
+
 static void test_entries_are_bounded_but_keep_what_is_not_durable(void **state) {
         entries *e = entries_new(0);
         uint8_t *big = calloc(1, 1024 * 1024);
@@ -666,6 +709,7 @@ int main(void) {
                 cmocka_unit_test(test_small_proposals_do_not_starve_a_large_one),
                 cmocka_unit_test(test_proposals_end_by_database),
                 cmocka_unit_test(test_entries_lie_behind_each_other),
+                cmocka_unit_test(test_a_jump_is_one_entry_at_all_of_its_indexes),
                 cmocka_unit_test(test_entries_are_bounded_but_keep_what_is_not_durable),
                 cmocka_unit_test(test_received_records_and_own_ones_lie_side_by_side),
                 cmocka_unit_test(test_replaced_entries_wait_for_the_writer),

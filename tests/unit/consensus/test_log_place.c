@@ -34,7 +34,7 @@ static void append(log_place *place, uint64_t first, uint64_t last, uint64_t ter
                    size_t body_bytes) {
         rq_buf records = {0};
         put_records(&records, first, last, term, body_bytes);
-        log_write write = write_of(&records, first, last, term, previous_term);
+        log_write write = write_of(&records, first, last, previous_term);
         assert_int_equal(add_and_sync(place, &write), RQ_OK);
         rq_buf_done(&records);
 }
@@ -54,6 +54,61 @@ static void test_entries_survive_reopening(void **state) {
                 assert_int_equal(log.clock_us, 1000 + log.last_index);
                 assert_false(log.torn);
                 check_readable(&log, 1, log.last_index, NULL, 100);
+                log_recovered_done(&log);
+        }
+}
+
+static void append_jump(log_place *place, uint64_t previous, uint64_t index, uint64_t term, uint64_t previous_term) {
+        rq_buf record = {0};
+        put_jump(&record, previous, index, term);
+        const log_write write = write_of(&record, previous + 1, index, previous_term);
+        assert_int_equal(add_and_sync(place, &write), RQ_OK);
+        rq_buf_done(&record);
+}
+
+static void expect_read(log_recovered *log, uint64_t first, uint64_t last, uint32_t count, uint64_t last_found) {
+        rq_buf got = {0}, problem = {0};
+        uint32_t found;
+        assert_int_equal(log_catalog_read(&log->catalog, first, last, 100000, &got, &found, &problem), RQ_OK);
+        assert_int_equal(found, count);
+        assert_int_equal(record_peek_index(records_last(rq_buf_bytes(&got))), last_found);
+        rq_buf_done(&got);
+}
+
+/* The jump is in the middle of a segment, its first record, its last, or its only one. */
+static void test_jumps_are_read_and_replaced(void **state) {
+        const uint64_t far = UINT64_C(1) << 47;
+        const log_io *io = log_io_kernel();
+        (void) state;
+        for (int begins = 0; begins < 4; begins++) {
+                empty_dir(dir_fd);
+                log_place place = open_with(io, 16384);
+                append(&place, 1, 5, 1, 0, 100);
+                while ((begins & 1) != 0 && log_place_begin(&place) == RQ_EAGAIN)
+                        ;
+                append_jump(&place, 5, far, 2, 1);
+                while ((begins & 2) != 0 && log_place_begin(&place) == RQ_EAGAIN)
+                        ;
+                append(&place, far + 1, far + 200, 2, 2, 100);
+                log_place_close(&place);
+                log_recovered log = recover(io, far);
+                assert_true(log.last_index == far + 200 && log.run_count == 2 && log.runs[1].first_index == 6);
+                assert_true(log_recovered_term_at(&log, 5) == 1 && log_recovered_term_at(&log, far / 2) == 2);
+                expect_read(&log, 1, far + 200, 206, far + 200);
+                expect_read(&log, 5, 6, 2, far);
+                expect_read(&log, far / 2, far / 2, 1, far);
+                expect_read(&log, far + 1, far + 1, 1, far + 1);
+                expect_read(&log, far, far + 1, 2, far + 1);
+                log_recovered_done(&log);
+
+                place = open_with(io, 16384);
+                append(&place, 6, 100, 3, 1, 100);
+                append_jump(&place, 50, 60, 4, 3); /* its own index is below the end of what it replaces */
+                log_place_close(&place);
+                log = recover(io, 0);
+                assert_true(log.last_index == 60 && log.last_term == 4 && log.run_count == 3);
+                expect_read(&log, 1, 60, 51, 60);
+                expect_read(&log, 55, 55, 1, 60);
                 log_recovered_done(&log);
         }
 }
@@ -171,7 +226,7 @@ static void test_replaced_entries_are_gone(void **state) {
 static void configure(log_place *place, uint64_t index, uint64_t term, const char *text) {
         rq_buf record = {0};
         put_configuration(&record, index, term, text);
-        log_write write = write_of(&record, index, index, term, term - 1);
+        log_write write = write_of(&record, index, index, term - 1);
         assert_int_equal(add_and_sync(place, &write), RQ_OK);
         rq_buf_done(&record);
 }
@@ -244,7 +299,7 @@ static void test_full_disk_stalls_and_recovers(void **state) {
 
         rq_buf records = {0};
         put_records(&records, 3, 3, 1, SEGMENT_BYTES - 4400);
-        log_write write = write_of(&records, 3, 3, 1, 1);
+        log_write write = write_of(&records, 3, 3, 1);
         rq_err r;
         while ((r = log_place_add(&place, &write)) == RQ_EAGAIN)
                 ;
@@ -260,7 +315,7 @@ static void test_full_disk_stalls_and_recovers(void **state) {
         /* Also where writing in place needs space. */
         rq_buf more = {0};
         put_records(&more, 4, 9, 1, 50);
-        log_write small = write_of(&more, 4, 9, 1, 1);
+        log_write small = write_of(&more, 4, 9, 1);
         f.writes_full = true;
         while ((r = log_place_add(&place, &small)) == RQ_EAGAIN)
                 ;
@@ -317,7 +372,7 @@ static void test_every_call_fails_once(void **state) {
                         size_t body = i == 3 ? SMALL_BYTES - 5000 : 300; /* begins a second and a third segment */
                         rq_buf records = {0};
                         put_records(&records, i + 1, i + 1, 1, body);
-                        log_write write = write_of(&records, i + 1, i + 1, 1, i > 0);
+                        log_write write = write_of(&records, i + 1, i + 1, i > 0);
                         tried = i + 1;
                         r = add_and_sync(&place, &write);
                         if (r >= 0)
@@ -391,6 +446,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_few_of_many_segments_stay_open, set_up_folder, tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_large_records_have_segments_of_their_own, set_up_folder,
                                                 tear_down_folder),
+                cmocka_unit_test_setup_teardown(test_jumps_are_read_and_replaced, set_up_folder, tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_replaced_entries_are_gone, set_up_folder, tear_down_folder),
                 cmocka_unit_test_setup_teardown(test_configurations_survive_compaction_and_are_replaced, set_up_folder,
                                                 tear_down_folder),

@@ -24,7 +24,7 @@ static rq_buf build(uint64_t offsets[UNITS + 1], size_t body_bytes) {
                 rq_buf records = {0};
                 uint64_t first = i * ENTRIES_EACH + 1, last = first + ENTRIES_EACH - 1;
                 put_records(&records, first, last, 1, body_bytes);
-                log_write write = write_of(&records, first, last, 1, i > 0);
+                log_write write = write_of(&records, first, last, i > 0);
                 assert_int_equal(add_and_sync(&place, &write), RQ_OK);
                 offsets[i + 1] = place.offset;
                 rq_buf_done(&records);
@@ -194,7 +194,7 @@ static void test_cut_units_never_come_back(void **state) {
         log_place_options options = options_of(&faults.io, dir_fd, &log, firsts);
         assert_int_equal(log_place_open(&options, &place), RQ_OK);
         put_records(&records, 3 * ENTRIES_EACH + 1, 4 * ENTRIES_EACH, 2, BODY);
-        log_write write = write_of(&records, 3 * ENTRIES_EACH + 1, 4 * ENTRIES_EACH, 2, 1);
+        log_write write = write_of(&records, 3 * ENTRIES_EACH + 1, 4 * ENTRIES_EACH, 1);
         assert_int_equal(add_and_sync(&place, &write), RQ_OK);
         assert_int_equal(place.offset, at[4]);
         log_place_close(&place);

@@ -35,7 +35,7 @@ static void submit(const log_write *write) {
 
 static void submit_entry(uint64_t index) {
         put_records(&the.records[index], index, index, 1, BODY_BYTES);
-        const log_write write = write_of(&the.records[index], index, index, 1, index > 1);
+        const log_write write = write_of(&the.records[index], index, index, index > 1);
         submit(&write);
 }
 
@@ -156,7 +156,7 @@ static void test_what_the_same_batch_drops_makes_room(void **state) {
         assert_int_equal(log_batch_open(&options, &file, &batch), RQ_OK);
         log_recovered_done(&log);
         const log_queued items[] = {
-                { .write = write_of(&the.records[last], last, last, 1, 1), .sequence = 1 },
+                { .write = write_of(&the.records[last], last, last, 1), .sequence = 1 },
                 { .write = { .drop_first_index = 1, .drop_bytes = SMALL_SEGMENT_BYTES }, .sequence = 2 },
         };
         rq_err r = RQ_EAGAIN;
@@ -177,13 +177,13 @@ static void test_fewer_entries_than_expected_become_durable(void **state) {
         (void) state;
         for (int round = 0; round < 4; round++) {
                 put_records(&the.records[index], index, index + 3, 1, 10);
-                const log_write four = write_of(&the.records[index], index, index + 3, 1, index > 1);
+                const log_write four = write_of(&the.records[index], index, index + 3, index > 1);
                 submit(&four);
                 assert_true(wait_until_durable());
                 index += 4;
                 if (round % 2 == 0) {
                         put_records(&the.records[index], index, index, 1, 10);
-                        const log_write one = write_of(&the.records[index], index, index, 1, 1);
+                        const log_write one = write_of(&the.records[index], index, index, 1);
                         submit(&one);
                         index++;
                 } else {
@@ -211,8 +211,8 @@ static void test_an_entry_waits_for_those_that_are_expected(void **state) {
         for (uint64_t index = 1; index + 4 <= ENTRIES_MAX; index += 5) {
                 put_records(&the.records[index], index, index + 3, 1, 10);
                 put_records(&the.records[index + 4], index + 4, index + 4, 1, 10);
-                const log_write four = write_of(&the.records[index], index, index + 3, 1, index > 1);
-                const log_write one = write_of(&the.records[index + 4], index + 4, index + 4, 1, 1);
+                const log_write four = write_of(&the.records[index], index, index + 3, index > 1);
+                const log_write one = write_of(&the.records[index + 4], index + 4, index + 4, 1);
                 const uint64_t begun_us = rq_clock_mono_us();
                 submit(&four);
                 spin_until_durable();

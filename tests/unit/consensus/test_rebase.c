@@ -40,7 +40,7 @@ static void make_folder(void) {
                 RQ_OK);
         assert_int_equal(log_place_open(&options, &place), RQ_OK);
         put_records(&records, 1, 10, 3, 50);
-        const log_write write = write_of(&records, 1, 10, 3, 0);
+        const log_write write = write_of(&records, 1, 10, 0);
         assert_int_equal(add_and_sync(&place, &write), RQ_OK);
         log_place_close(&place);
         rq_buf_done(&records);

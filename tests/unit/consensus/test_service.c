@@ -698,8 +698,6 @@ static void test_goes_on_with_the_members_of_its_log(void **state) {
         const log_write write = {
                 .first_index = header.index,
                 .last_index = header.index,
-                .last_term = header.term,
-                .last_clock_us = header.clock_us,
                 .records = rq_buf_bytes(&record),
         };
         log_place place;

@@ -440,6 +440,37 @@ static void test_purges_and_read_only_are_stored(void **state) {
         assert_memory_equal(head, sample.data, sizeof head);
 }
 
+static void jump_to(database_catalog *c, uint64_t index) {
+        const record_header header = { .kind = RECORD_CATALOG, .index = index, .skipped = index - c->index - 1,
+                                       .clock_us = 100, .feature_level = INDEX_JUMP_LEVEL };
+        bool changed;
+        assert_int_equal(catalog_advance(c, &header, &changed), RQ_OK);
+        assert_int_equal(catalog_apply(c, &header, index_jump_body(), &outcome), RQ_OK);
+        assert_int_equal(outcome.error, ERROR_NONE);
+        c->index = index;
+}
+
+static void test_index_gaps_are_stored(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = { .index = 42 };
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        (void) state;
+        level = INDEX_JUMP_LEVEL;
+        assert_int_equal(apply_bytes(&c, index_jump_body()), ERROR_INVALID_REQUEST); /* the leader skipped nothing */
+        jump_to(&c, UINT64_C(1) << 47);
+        jump_to(&c, UINT64_C(1) << 48);
+        reload(&c);
+        assert_int_equal(c.gaps.count, 2);
+        assert_true(c.gaps.v[0].before == 43 && c.gaps.v[0].after == UINT64_C(1) << 47);
+        assert_true(c.gaps.v[1].before == UINT64_C(1) << 47 && c.gaps.v[1].after == UINT64_C(1) << 48);
+        assert_int_equal(catalog_encode(&c, &bytes), RQ_OK);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-gaps-v1.bin")));
+
+        for (int i = 0; i < 2 * INDEX_GAPS_MAX; i++)
+                jump_to(&c, c.index + 1000);
+        reload(&c);
+        assert_true(c.gaps.count == INDEX_GAPS_MAX && index_gaps_find(&c.gaps, 44) != NULL);
+}
+
 #define with_rules_0_5(test) cmocka_unit_test_setup_teardown(test, use_rules_0_5, use_rules_0_4)
 
 int main(void) {
@@ -457,6 +488,7 @@ int main(void) {
                 with_rules_0_5(test_receipts_are_bounded),
                 with_rules_0_5(test_a_name_that_changes_hands),
                 with_rules_0_5(test_switches),
+                with_rules_0_5(test_index_gaps_are_stored),
                 cmocka_unit_test(test_a_jump_defers_expiry),
                 cmocka_unit_test(test_a_reset_keeps_the_order_and_the_periods_of_drops),
         };

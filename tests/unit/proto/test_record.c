@@ -9,6 +9,7 @@
 
 #include "arena.h"
 #include "base/checksum.h"
+#include "index_jump.h"
 #include "log_entry.pb-c.h"
 #include "record.h"
 #include "session_notes.h"
@@ -62,7 +63,7 @@ static void test_unknown_flags_are_a_newer_version(void **state) {
         uint8_t bytes[RECORD_HEADER_BYTES + sizeof body_text - 1];
         record_header header;
         for (size_t i = 0; i < sizeof places / sizeof places[0]; i++)
-                for (int bit = places[i] == 11 || places[i] == 84; bit < 8; bit++) {
+                for (int bit = places[i] == 11 ? 2 : places[i] == 84; bit < 8; bit++) {
                         sample(bytes, &header);
                         bytes[places[i]] |= (uint8_t) (1 << bit);
                         rq_put_u32(bytes + 100, rq_crc32c(0, bytes, 100));
@@ -103,6 +104,30 @@ static void test_golden_records_decode(void **state) {
         (void) state;
         expect_sample(RQ_GOLDEN_DIR "/record-v1.bin", 1);
         expect_sample(RQ_GOLDEN_DIR "/record-level-3.bin", SQL_RULES_0_2);
+}
+
+static void test_golden_jump_decodes(void **state) {
+        uint8_t golden[256], now[RECORD_HEADER_BYTES];
+        record_header header;
+        rq_bytes body;
+        (void) state;
+        FILE *f = fopen(RQ_GOLDEN_DIR "/record-jump-v1.bin", "rb");
+        assert_non_null(f);
+        const size_t n = fread(golden, 1, sizeof golden, f);
+        (void) fclose(f);
+        assert_int_equal(record_decode(rq_bytes_of(golden, n), &header, &body), RQ_OK);
+        assert_true(header.index == UINT64_C(1) << 47 && header.step_budget == 0 && header.flags == RECORD_CRITICAL);
+        assert_true(record_previous_index(&header) == 42 && record_peek_previous_index(golden) == 42);
+        assert_true(index_jump_is_asked(header.kind, body) && rq_bytes_equal(body, index_jump_body()));
+        record_header_encode(now, &header, body);
+        assert_memory_equal(now, golden, sizeof now);
+
+        const uint64_t impossible[] = { 0, header.index, UINT64_MAX };
+        for (size_t i = 0; i < sizeof impossible / sizeof impossible[0]; i++) {
+                rq_put_u64(now + 48, impossible[i]);
+                rq_put_u32(now + 100, rq_crc32c(0, now, 100));
+                assert_int_equal(record_header_decode(now, &header), RQ_ECORRUPT);
+        }
 }
 
 static void test_golden_sql_entry_decodes(void **state) {
@@ -201,6 +226,7 @@ int main(void) {
                 cmocka_unit_test(test_unknown_flags_are_a_newer_version),
                 cmocka_unit_test(test_kinds_have_the_level_that_brought_them),
                 cmocka_unit_test(test_golden_records_decode),
+                cmocka_unit_test(test_golden_jump_decodes),
                 cmocka_unit_test(test_golden_sql_entry_decodes),
                 cmocka_unit_test(test_golden_sessions_decode),
                 cmocka_unit_test(test_what_are_no_notes),

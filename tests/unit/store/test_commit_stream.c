@@ -107,6 +107,23 @@ static void test_records_must_be_whole_in_order_and_as_many_as_said(void **state
         assert_int_equal(commit_stream_check(&batch, (rq_bytes) {0}, &term, &clock_us, &level), RQ_OK);
 }
 
+static void test_a_jump_must_follow_the_record_before_it(void **state) {
+        const uint64_t far = UINT64_C(1) << 47;
+        uint8_t bytes[1024];
+        uint64_t term, clock_us;
+        uint32_t level;
+        (void) state;
+        record_header jump = { .kind = RECORD_CATALOG, .feature_level = 1, .index = far, .term = 1 };
+        const size_t size = RECORD_HEADER_BYTES + put_record(bytes + RECORD_HEADER_BYTES, far + 1, 2, 2000, "abc");
+        const committed_batch batch = batch_of(&first_id, 5, 2);
+        for (uint64_t previous = 4; previous <= 6; previous++) {
+                jump.skipped = far - previous - 1;
+                record_header_encode(bytes, &jump, (rq_bytes) {0});
+                assert_int_equal(commit_stream_check(&batch, rq_bytes_of(bytes, size), &term, &clock_us, &level),
+                                 previous == 5 ? RQ_OK : RQ_EPROTO);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_nothing_counts_before_fetch),
@@ -114,6 +131,7 @@ int main(void) {
                 cmocka_unit_test(test_a_gap_a_repetition_and_another_term_ask_again),
                 cmocka_unit_test(test_what_was_on_its_way_when_we_asked_anew_is_ignored),
                 cmocka_unit_test(test_records_must_be_whole_in_order_and_as_many_as_said),
+                cmocka_unit_test(test_a_jump_must_follow_the_record_before_it),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

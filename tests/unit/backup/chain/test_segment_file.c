@@ -57,6 +57,35 @@ static void test_there_and_back(void **state) {
         rq_buf_done(&out);
 }
 
+static void append_jump(rq_buf *to, uint64_t previous, uint64_t index) {
+        record_header header = { .kind = RECORD_CATALOG, .feature_level = INDEX_JUMP_LEVEL, .index = index, .term = 7,
+                                 .skipped = index - previous - 1, .database_id = database };
+        uint8_t head[RECORD_HEADER_BYTES];
+        record_header_encode(head, &header, (rq_bytes) {0});
+        assert_int_equal(rq_buf_append(to, head, sizeof head), RQ_OK);
+}
+
+/* The range of a segment includes the skipped indexes, so that the ranges of a chain have no holes. */
+static void test_jumps(void **state) {
+        const uint64_t far = UINT64_C(1) << 47;
+        rq_buf records = {0}, file = {0}, out = {0};
+        segment_facts facts = { .cluster_id = cluster, .previous_term = 6 }, found;
+        const char *problem;
+        (void) state;
+        append_jump(&records, FIRST - 1, far);
+        append_record(&records, far + 1, 7, &database, "between");
+        append_jump(&records, far + 1, 2 * far);
+        assert_int_equal(segment_file_encode(rq_buf_bytes(&records), &facts, &file), RQ_OK);
+        assert_int_equal(segment_file_decode(rq_buf_bytes(&file), &found, &out, &problem), RQ_OK);
+        assert_true(found.first_index == FIRST && found.last_index == 2 * far);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&records), rq_buf_bytes(&out)));
+        append_jump(&records, 2 * far + 1, 3 * far);
+        assert_int_equal(segment_file_encode(rq_buf_bytes(&records), &facts, &file), RQ_EINVAL);
+        rq_buf_done(&records);
+        rq_buf_done(&file);
+        rq_buf_done(&out);
+}
+
 static void test_each_cut_and_each_flipped_bit_is_seen(void **state) {
         rq_buf records = {0}, file = {0}, out = {0};
         segment_facts facts, found;
@@ -263,6 +292,7 @@ int main(void) {
                 cmocka_unit_test(test_a_newer_version_is_no_damage),
                 cmocka_unit_test(test_records_must_be_the_announced_ones),
                 cmocka_unit_test(test_records_that_dont_follow_are_refused),
+                cmocka_unit_test(test_jumps),
                 cmocka_unit_test(test_base_header),
                 cmocka_unit_test(test_names),
                 cmocka_unit_test(test_golden_samples),
