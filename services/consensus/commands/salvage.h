@@ -1,5 +1,6 @@
 /* Reads what is intact in a damaged log. Each record has its own checksums, so damage costs only the records that it
- * has hit, and those that cannot follow without them. */
+ * has hit, and those that cannot follow without them. An entry that a later leader replaced comes back only if the
+ * header of the first replacing record is destroyed. */
 #ifndef RQ_CONSENSUS_SALVAGE_H
 #define RQ_CONSENSUS_SALVAGE_H
 
@@ -14,7 +15,7 @@ typedef struct salvage {
 
 void salvage_done(salvage *s);
 
-/* Offers the draft all intact records of the directory's segments, in order. Changes nothing in that directory.
+/* Offers the draft the intact records that were not replaced, in order. Changes nothing in the directory.
  * Errors: RQ_EVERSION (a newer version wrote the log), those of log_draft_offer(). */
 rq_err salvage_log(int dir_fd, log_draft *draft, salvage *found);
 
