@@ -50,10 +50,13 @@ static void test_file(void **state) {
         rq_put_u16(content.data + 4, 3);
         rq_put_u32(content.data + content.size - 4, rq_crc32c(0, content.data, content.size - 4));
         assert_int_equal(starts_file_decode(rq_buf_bytes(&content), &found), RQ_EVERSION);
-        /* After a recovery: its own starts only. */
+        /* After a recovery: its own starts, and of the others only the feature levels, which decide about a jump. */
         assert_int_equal(starts_file_absolve(log_io_kernel(), dir_fd), RQ_OK);
         assert_int_equal(starts_file_load(log_io_kernel(), dir_fd, &found), RQ_OK);
-        assert_true(!found.is_old_copy && found.seen_count == 0 && found.join[0] == '\0' && found.own.number == 5);
+        assert_true(!found.is_old_copy && found.join[0] == '\0' && found.own.number == 5);
+        assert_int_equal(found.seen_count, file.seen_count);
+        for (uint32_t i = 0; i < found.seen_count; i++)
+                assert_true(found.seen[i].mark.number == 0 && found.seen[i].level == file.seen[i].level);
         rq_buf_done(&golden);
         rq_buf_done(&content);
 }
