@@ -1,6 +1,7 @@
 /* Reads what is intact in a damaged log. Each record has its own checksums, so damage costs only the records that it
  * has hit, and those that cannot follow without them. An entry that a later leader replaced comes back only if the
- * header of the first replacing record is destroyed. */
+ * evidence is destroyed: the header of the first replacing record or, if that record has an older term and ends its
+ * segment, the header of its unit or segment. */
 #ifndef RQ_CONSENSUS_SALVAGE_H
 #define RQ_CONSENSUS_SALVAGE_H
 

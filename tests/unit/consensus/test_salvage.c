@@ -14,6 +14,7 @@ typedef struct entry {
         size_t offset, bytes;
         bool replaces;    /* an earlier write had one of its indexes */
         bool is_hit, header_is_hit, follows_damage;
+        bool unit_is_hit; /* the header of a unit before it, or the header of its segment */
 } entry;
 
 typedef struct model {
@@ -133,6 +134,8 @@ static void damage(model *m, const entry *e) {
                 const size_t previous_end = other[-1].segment == e->segment ? other[-1].offset + other[-1].bytes : 0;
                 const bool has_room = other->offset - previous_end >= RECORD_HEADER_BYTES;
                 other->follows_damage |= has_room && from < other->offset && from + size > previous_end;
+                other->unit_is_hit |=
+                        from == 0 || (from < other->offset && from + size + UNIT_HEADER_BYTES > other->offset);
                 if (other->offset >= from + size)
                         continue;
                 other->is_hit |= from < other->offset + other->bytes;
@@ -184,14 +187,25 @@ static bool is_unproven(const model *m, size_t at, size_t base) {
         return at > base + 1 && m->v[at].term != m->v[at - 1].term && m->v[at].follows_damage;
 }
 
+/* An entry of an older term than those it replaces (here: an odd one) looks like the remains in a recycled file, unless
+ * its unit or a later record of its segment shows otherwise. */
+static bool looks_recycled(const model *m, size_t at) {
+        const entry *e = &m->v[at];
+        return e->term % 2 == 1 && e->unit_is_hit &&
+               (at == m->last || e[1].segment != e->segment || e[1].header_is_hit);
+}
+
 static void check_damaged(const model *m, size_t base, bool writes, uint64_t seed) {
         size_t sure = base;
         bool has_replaced;
-        while (sure < m->last && !m->v[sure + 1].is_hit && !is_unproven(m, sure + 1, base))
+        while (sure < m->last && !m->v[sure + 1].is_hit && !is_unproven(m, sure + 1, base) &&
+               !looks_recycled(m, sure + 1))
                 sure++;
         bool may_have_replaced = false;
         for (size_t at = sure + 1; at <= m->last; at++)
-                may_have_replaced |= m->v[at].replaces && m->v[at].header_is_hit;
+                may_have_replaced |= (m->v[at].replaces && m->v[at].header_is_hit) || looks_recycled(m, at);
+        if (base > m->dropped && looks_recycled(m, base))
+                sure = base;
         const size_t reached = salvage_after(m, base, writes, &has_replaced);
         if (has_replaced ? !may_have_replaced : reached < sure)
                 fail_msg("seed %" PRIu64 ": %s. Base %zu, intact up to %zu, salvaged up to %zu, last %zu", seed,
