@@ -487,9 +487,13 @@ static rq_err dispatch(const change *ch) {
         database_catalog *c = ch->catalog;
         const Rq__CatalogChange *asked = ch->asked;
         const size_t count = c->count;
-        if (record_clock_set_from_us(ch->header) != 0 ||
-            (ch->header->skipped != 0 && asked->operation == RQ__CATALOG_CHANGE__OPERATION__JUMP))
-                return RQ_OK; /* catalog_advance() has done it */
+        if (record_clock_set_from_us(ch->header) != 0) /* catalog_advance() has done it */
+                return RQ_OK;
+        if (asked->operation == RQ__CATALOG_CHANGE__OPERATION__JUMP && ch->header->feature_level >= INDEX_JUMP_LEVEL) {
+                if (ch->header->skipped == 0) /* else likewise */
+                        refuse(ch, ERROR_UPGRADE_PENDING, "this needs version 0.7 on the witness too: upgrade it");
+                return RQ_OK;
+        }
         if (access_rights_are_stale(access_catalog_content(c->access),
                                     rq_bytes_of(asked->principal.data, asked->principal.len))) {
                 refuse(ch, ERROR_STALE_RIGHTS, ACCESS_STALE_TEXT);

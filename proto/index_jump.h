@@ -26,6 +26,9 @@ static inline uint64_t recovery_term(uint64_t term) { return term - term % RECOV
 /* How many indexes to skip after the last one. 0: no index is left to jump to. */
 uint64_t index_jump_skipped(uint64_t last_index, uint64_t wall_us, uint64_t random);
 
+/* Whether only a jump can have brought a log to this index. */
+static inline bool index_has_jumped(uint64_t index) { return index >= UINT64_C(1) << 36; }
+
 rq_bytes index_jump_body(void);
 /* Whether this proposal asks the leader for a jump. */
 bool index_jump_is_asked(uint8_t kind, rq_bytes body);

@@ -10,6 +10,7 @@
 #include "cluster/log_release.h"
 #include "core/catch_up.h"
 #include "core/member_change.h"
+#include "index_jump.h"
 #include "log/log_fields.h"
 #include "peer/peer_seal.h"
 
@@ -160,7 +161,9 @@ static bool check_newcomer(const node_context *node, const peer_hello *from, pee
                            "it doesn't say where it can be reached (-raft-adv-addr)");
                 return false;
         }
-        const uint32_t level = from->witness ? WITNESS_LEVEL : driver_feature_level(node->driver);
+        const bool has_jumped = index_has_jumped(raft_trail_of(node_raft(node))->last);
+        const uint32_t of_witness = has_jumped ? INDEX_JUMP_LEVEL : WITNESS_LEVEL,
+                       level = from->witness ? of_witness : driver_feature_level(node->driver);
         if (from->feature_level < level) { /* there may be entries in the log that it doesn't know */
                 reply_with(reply, payload, PEER_JOIN_REFUSED, "its version is too old for this cluster");
                 return false;

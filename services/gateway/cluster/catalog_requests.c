@@ -127,7 +127,8 @@ static unsigned status_of(error_code error) {
         if (error == ERROR_NO_DATABASE || error == ERROR_NOT_FOUND)
                 return 404;
         const bool conflicts = error == ERROR_DATABASE_EXISTS || error == ERROR_TOO_MANY_DATABASES ||
-                               error == ERROR_CONFLICT || error == ERROR_TRANSACTION_CONFLICT;
+                               error == ERROR_CONFLICT || error == ERROR_TRANSACTION_CONFLICT ||
+                               error == ERROR_UPGRADE_PENDING;
         return conflicts ? 409 : 400;
 }
 

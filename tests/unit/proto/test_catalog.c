@@ -455,7 +455,7 @@ static void test_index_gaps_are_stored(void **state) {
         RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
         (void) state;
         level = INDEX_JUMP_LEVEL;
-        assert_int_equal(apply_bytes(&c, index_jump_body()), ERROR_INVALID_REQUEST); /* the leader skipped nothing */
+        assert_int_equal(apply_bytes(&c, index_jump_body()), ERROR_UPGRADE_PENDING); /* the leader skipped nothing */
         jump_to(&c, UINT64_C(1) << 47);
         jump_to(&c, UINT64_C(1) << 48);
         reload(&c);
