@@ -102,6 +102,7 @@ void peers_sending_begins(peers *p, remote *r, peer_class class) {
         if (class == PEER_CONTROL) {
                 p->stats.remade_count += r->met;
                 r->met = true;
+                peers_tell_voters(p, r);
         }
         r->problem = "";
         peers_update_up(p, r);

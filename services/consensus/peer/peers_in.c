@@ -67,8 +67,6 @@ static void attach(inbound *in, remote *r, const peer_hello *hello) {
                 peers_use_two_way(p, r, in->link);
                 if (class == PEER_BULK)
                         peer_link_set_queue(in->link, 2 * (size_t) PEERS_BULK_QUEUE_BYTES); /* also for a snapshot */
-                else
-                        peers_tell_voters(p, r);
                 peers_sending_begins(p, r, class);
                 peers_review_later(p);
                 return;

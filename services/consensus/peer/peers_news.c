@@ -10,14 +10,16 @@ static peer_link *two_way_link(const remote *r) {
         return r->in[PEER_CONTROL] != NULL && r->in[PEER_CONTROL]->two_way ? r->in[PEER_CONTROL]->link : NULL;
 }
 
+/* Also to a voter that was demoted while it was away: it still connects as a voter. */
 void peers_tell_voters(peers *p, const remote *r) {
         uint8_t body[PEER_VOTERS_BYTES];
         const rq_bytes list = rq_buf_bytes(&p->voters);
-        if (list.size == 0 || two_way_link(r) == NULL || p->o.self.dials_only)
+        peer_link *link = r->listed_as_replica && r->protocol_minor >= PEER_MINOR_TWO_WAY
+                                  ? peers_link_to(r, PEER_CONTROL) : two_way_link(r);
+        if (list.size == 0 || link == NULL || p->o.self.dials_only)
                 return;
         peer_voters_encode(&(peer_voters) { .from = p->id, .to = r->id, .configuration = p->voters_index }, body);
-        (void) peers_send_on(p, two_way_link(r), &(peer_header) { .type = PEER_VOTERS }, rq_bytes_of(body, sizeof body),
-                             &list, 1);
+        (void) peers_send_on(p, link, &(peer_header) { .type = PEER_VOTERS }, rq_bytes_of(body, sizeof body), &list, 1);
 }
 
 void peers_note_voters(peers *p, const membership *members) {
@@ -40,6 +42,16 @@ void peers_note_voters(peers *p, const membership *members) {
                 peers_tell_voters(p, p->members[i]);
 }
 
+/* This node doesn't know yet that it is a read replica. It calls the voters that its log lacks, and they call back. */
+static void call_unlisted(peers *p, const membership *voters) {
+        for (uint32_t i = 0; i < voters->count; i++) {
+                const member *m = &voters->members[i];
+                if (membership_raft_id(&m->disk_uuid) != p->id && peers_member_of_disk(p, &m->disk_uuid) == NULL)
+                        (void) peers_admit(p, m);
+        }
+        peers_review_later(p);
+}
+
 /* The log of a replica that lags, or was away, may not list the leader. That one would never call it. */
 rq_err peers_take_voters(peers *p, const remote *from, rq_bytes body, rq_bytes payload) {
         RQ_CLEANUP(rq_freep) membership *voters = malloc(sizeof *voters);
@@ -49,6 +61,8 @@ rq_err peers_take_voters(peers *p, const remote *from, rq_bytes body, rq_bytes p
         if (peer_voters_decode(body, &said) < 0 || said.from != from->id || said.to != p->id ||
             membership_decode(payload, voters) < 0)
                 return RQ_EPROTO;
+        if (!p->o.self.dials_only && said.configuration > p->voters_index)
+                call_unlisted(p, voters);
         if (!from->out[PEER_CONTROL].two_way || (said.configuration < p->named_index && said.from != p->named_by))
                 return RQ_OK;
         p->named_index = said.configuration;

@@ -82,6 +82,19 @@ def a_voter_that_is_down(c):
     c.check(voters(n3) == {"n1", "n2"}, "the voters: %s" % voters(n3))
 
 
+def a_leader_that_it_never_met(c):
+    """Nobody calls a read replica, and this one knows neither its role nor the leader."""
+    n1, n2, n3 = c.grown(3)
+    n3.kill_tree()
+    demoted(led([n1, n2]), "n3")
+    n4 = c.joined("n4", n1, n2)
+    wait_for("n4 leads", LONG, lambda: ask(n1, "POST", "/leader?wait", {"id": "n4"}, LONG).status == 200)
+    n3.start()
+    n3.wait_ready(LONG)
+    write(n3, "a")
+    c.check(voters(n3) == {"n1", "n2", "n4"}, f"the voters: {voters(n3)}")
+
+
 def with_a_witness(c):
     nodes = c.grown(2)
     c.node("w", "-witness", "-join", join_list(nodes), *FAST)
@@ -114,4 +127,4 @@ def permissions_of_rqlite(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([down_to_one_voter_and_back, a_voter_that_is_down, with_a_witness, permissions_of_rqlite], Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main([down_to_one_voter_and_back, a_voter_that_is_down, a_leader_that_it_never_met, with_a_witness, permissions_of_rqlite], Case, cases.arguments(__doc__).parse_args()))
