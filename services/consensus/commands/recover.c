@@ -22,6 +22,7 @@
 typedef struct wish {
         bool yes, force, rejoin, rebuild;
         survivor_options node;
+        char dir_path[PATH_MAX]; /* node.dir_path points here */
 } wish;
 
 /* Refuses to recover what isn't lost. roll: of the members. behind: the cluster that left this node behind; NULL:
@@ -190,11 +191,11 @@ static int run(wish *w) {
         RQ_CLEANUP(rq_closep) int data_fd = -1, dir_fd = -1, launcher_lock = -1, lock = -1, store_lock = -1;
         RQ_CLEANUP(survivor_done) survivor s = SURVIVOR_EMPTY;
         const char *data_dir = w->node.data_dir;
-        char path[PATH_MAX];
+        char *path = w->dir_path;
         data_fd = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (data_fd < 0)
                 return cannot_open(data_dir, data_dir);
-        (void) snprintf(path, sizeof path, "%s/consensus", data_dir);
+        (void) snprintf(path, sizeof w->dir_path, "%s/consensus", data_dir);
         dir_fd = open_directory(data_fd);
         if (dir_fd < 0)
                 return cannot_open(data_dir, path);

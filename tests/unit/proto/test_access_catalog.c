@@ -440,7 +440,8 @@ static void test_restored_users_keep_their_ids_from_level_8_on(void **state) {
         RIGHTS(before, "alice", "t1", 0);
         const uint64_t user = content()->users[0]->id, key = content()->keys[0]->id;
         assert_int_equal(catalog_encode(&c, &file), RQ_OK);
-        for (level = MOVE_LEVEL - 1; level <= MOVE_LEVEL; level++) {
+        for (int one = MOVE_LEVEL - 1; one <= MOVE_LEVEL; one++) {
+                level = (uint16_t) one;
                 assert_int_equal(restore_archive(&file, true), ERROR_NONE);
                 assert_int_equal(content()->users[0]->id == user, level == MOVE_LEVEL);
                 assert_int_equal(content()->keys[0]->id == key, level == MOVE_LEVEL);

@@ -103,9 +103,9 @@ static void queue_event(bench *b, const client *c, const event *e) {
 }
 
 static void expect(rq_buf *expected, outcome o, unsigned row) {
-        static const char late[] = KEPT_LATE_TEXT;
+        static const char late[] = KEPT_LATE_TEXT, foreign[] = KEPT_OF_OTHER_USER_TEXT;
         static const char *const errors[OUTCOMES] = {
-                [FOREIGN] = KEPT_OF_OTHER_USER_TEXT, [LATE] = late, [FENCED] = KEPT_SUPERSEDED_TEXT
+                [FOREIGN] = foreign, [LATE] = late, [FENCED] = KEPT_SUPERSEDED_TEXT
         };
         seen[o]++;
         if (errors[o] != NULL)
