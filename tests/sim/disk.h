@@ -10,7 +10,7 @@
 #include "base/rng.h"
 #include "io/log_io.h"
 
-enum { DISK_NAME_BYTES = 64, DISK_DIRECTORY_FD = (1 << 28) - 1 /* no descriptor of the kernel */ };
+enum { DISK_NAME_BYTES = 96, DISK_DIRECTORY_FD = (1 << 28) - 1 /* no descriptor of the kernel */ };
 
 typedef struct disk disk;
 

@@ -39,8 +39,8 @@ rq_loop *port_loop_new(sim_node *n) {
 static void unpost(rq_task *task);
 
 rq_loop *port_loop_free(rq_loop *loop) {
-        /* A link that was given up in the callback in which its process was killed frees itself in a task. */
-        while (loop->n->dying && loop->task_count > 0) {
+        /* A link that was given up in the callback in which its process ended frees itself in a task. */
+        while ((loop->n->dying || loop->n->exits) && loop->task_count > 0) {
                 rq_task *task = loop->tasks[0];
                 unpost(task);
                 task->run(task->arg);
