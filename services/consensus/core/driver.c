@@ -200,7 +200,8 @@ void driver_summarize_shares(const driver *d, quota_summary *ret_writes, quota_s
 const char *driver_why_full(const driver *d) { return d->refusal[0] != '\0' ? d->refusal : RESOURCE_LOG_TEXT; }
 
 rq_err driver_propose(driver *d, const driver_proposal *proposed, rq_bytes body) {
-        rq_err r = check_admission(d);
+        /* A witness gets entries sealed. It would not recognize its own, and ask for them without end. */
+        rq_err r = d->witness ? RQ_ENOTLEADER : check_admission(d);
         if (r < 0)
                 return r;
         if (body.size > RECORD_BODY_BYTES_MAX)

@@ -102,7 +102,7 @@ bool driver_takes(uint8_t kind);
 
 /* Takes a write, on any node. The leader's writes go to its log. Other nodes' writes go to the
  * leader; while there is none, they wait for one for a short time.
- * Errors: RQ_ENOTLEADER (there has been no leader for longer), RQ_EFULL, RQ_ETOOBIG, RQ_ENOMEM,
+ * Errors: RQ_ENOTLEADER (there has been no leader for longer, or this is a witness), RQ_EFULL, RQ_ETOOBIG, RQ_ENOMEM,
  * RQ_ECANCELED (stopping): nothing has happened. Later failures come as answers. */
 rq_err driver_propose(driver *d, const driver_proposal *proposal, rq_bytes body);
 /* The text for the last RQ_EFULL of driver_propose() or driver_read(), until the next call. */
