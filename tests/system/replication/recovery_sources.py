@@ -47,7 +47,11 @@ class Case(recoveries.Case):
         return sorted((*map(int, path.name.split("-")[1:3]), path) for path in paths)
 
     def archived(self, index):
-        wait_for(f"entry {index} in the backup", LONG, lambda: any(first <= index <= last for first, last, _ in self.segments()), 0.1)
+        """A cluster's first writes may be in its first base backup, and then are in no segment."""
+        def is_there():
+            bases = (int(path.name.split("-")[1]) for path in self.archive.glob("*.continuous/base/[0-9]*"))
+            return any(index <= base for base in bases) or any(first <= index <= last for first, last, _ in self.segments())
+        wait_for(f"entry {index} in the backup", LONG, is_there, 0.1)
         return index
 
     def program(self, *words):

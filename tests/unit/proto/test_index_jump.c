@@ -72,7 +72,8 @@ static void test_gaps_exclude_their_bounds(void **state) {
         assert_null(index_gaps_find_position(&gaps, 0, 0));
         assert_null(index_gaps_find_position(&gaps, 11, 0));     /* it has seen entry 10, which survived */
         assert_non_null(index_gaps_find_position(&gaps, 11, 1)); /* and a part of the lost entry 11 */
-        assert_non_null(index_gaps_find_position(&gaps, 30, 0));
+        assert_non_null(index_gaps_find_position(&gaps, 29, 0));
+        assert_null(index_gaps_find_position(&gaps, 30, 0));     /* the oldest position of a restored cluster */
         assert_null(index_gaps_find_position(&gaps, 31, 0));
 }
 
