@@ -149,7 +149,8 @@ rq_err relay_on_word(struct relay *r, ipc_link *link, const ipc_frame *frame) {
                                                                    : node_leader(node);
                 if (only != 0)
                         tell(node, only, frame->payload, &counts);
-                if (counts.told > 0)
+                /* An election is not a broken link: the gateway asks again once it knows the next leader. */
+                if (only == 0 || counts.told > 0)
                         return RQ_OK;
         } else if (to.voters_only && uses_gate(node)) {
                 lock_gate_set(r->lock_gate, to.database, to.member);

@@ -33,9 +33,10 @@ void lock_pause_end(gateway *gw) {
                 lock_coordinator_resume(&lock->coordinator);
 }
 
+/* A yielded lock is not idle: the writes that it holds back take their places when its release arrives. */
 static bool is_idle(const gateway *gw) {
         for (write_lock *lock = NULL; (lock = write_locks_next(gw, lock)) != NULL;)
-                if (lock->coordinator.is_reserved || lock_is_granted(lock->state) ||
+                if (lock->coordinator.is_reserved || lock_is_granted(lock->state) || lock_is_yielded(lock->state) ||
                     (lock->queue != NULL && commit_queue_next_due(lock->queue) != NULL))
                         return false;
         return true;
