@@ -91,9 +91,10 @@ def killed_at_each_step(c):
         c.insert(node, "to be backed up")
         return fault.times == 0
 
-    for i, (parts, answered) in enumerate(steps):
-        fault = Fault(lambda line, parts=parts: all(part in line for part in parts), call=kill, lose_answer=answered)
-        c.proxy.faults = [fault]
+    faults = [Fault(lambda line, parts=parts: all(part in line for part in parts), call=kill, lose_answer=answered) for parts, answered in steps]
+    of_base = sum(copy in parts for parts, _ in steps)
+    for i, (fault, (parts, _)) in enumerate(zip(faults, steps)):
+        c.proxy.faults = faults[i:max(i + 1, of_base)]      # the base is sent only once, and may be complete before the next step
         if i == 0:
             c.write_config(no_compress=True, interval="300ms")
         if i == 0 or parts[0] == "GET":     # it lists what is there when it begins
