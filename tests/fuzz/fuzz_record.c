@@ -91,7 +91,7 @@ static void mend_records(uint8_t *bytes, size_t size) {
                 body_bytes = body_bytes < left ? body_bytes : left;
                 record_header header = {
                         .kind = to[10],
-                        .flags = to[11],
+                        .flags = to[11] & (uint8_t) ~RECORD_JUMP, /* the encoder derives it */
                         .feature_level = to[12],
                         .index = rq_get_u64(to + 16),
                         .term = rq_get_u64(to + 24),
@@ -102,6 +102,8 @@ static void mend_records(uint8_t *bytes, size_t size) {
                         .chunk_number = rq_get_u32(to + 80),
                         .chunk_last = (to[84] & 1) != 0,
                 };
+                if ((to[11] & RECORD_JUMP) != 0 && header.step_budget < header.index)
+                        header.skipped = header.step_budget;
                 record_header_encode(to, &header, rq_bytes_of(to + RECORD_HEADER_BYTES, body_bytes));
                 at += RECORD_HEADER_BYTES + body_bytes;
         }
