@@ -24,7 +24,8 @@ def check(version, rqd, directory, is_faulty):
         for path in sorted((HERE / "faults").glob("*.jsonl")):
             text = path.read_text(encoding="utf-8")
             expected = text.splitlines()[0].removeprefix("# ") if is_faulty else "no fault"
-            fault = script.replay(pool, *script.parse(text)).fault
+            setup, steps = script.parse(text)
+            fault = script.replay(pool, setup | {"previews": not is_faulty}, steps).fault     # 0.5 has no preview of the plan
             passed = (fault.kind if fault else "no fault") == expected
             if not passed:
                 print("FAIL %s on %s: expected %s, got %s" % (path.name, version, expected, fault))

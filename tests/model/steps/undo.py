@@ -136,6 +136,8 @@ def ask_undo(trial, node, method, **parameters):
 
 
 def undo_as_previewed(trial, node, **parameters):
+    if not trial.setup.get("previews", True):
+        return ask_undo(trial, node, "POST", **parameters)[0]
     preview, document = ask_undo(trial, node, "GET", plan=True, **parameters)
     result, _ = ask_undo(trial, node, "POST", **parameters)
     is_refused_in_log = preview.refusal and result.refusal == "400 nothing was undone: " + preview.refusal
