@@ -160,6 +160,10 @@ class Nemesis:
         """(node, check_alarms.Cause) for all that the trial has done to databases."""
         return [*((one.victim, one.cause) for one in self.differing), *((one.node, one.cause) for one in (self.damaging.all if self.damaging else ()))]
 
+    def allow_snapshots(self):
+        for _, cause in self.causes():
+            cause.allow_snapshot()
+
     def may_need_snapshot(self):
         return not self.keeps_log or self.poisoned or bool(self.joining())
 
@@ -213,8 +217,8 @@ class Nemesis:
     def strike(self, kind):
         self.count[kind] += 1
         begin = time.monotonic()
-        for _, cause in self.causes() if kind in NEED_SNAPSHOTS else ():
-            cause.allow_snapshot()
+        if kind in NEED_SNAPSHOTS:
+            self.allow_snapshots()
         fault = getattr(self, "_" + kind.replace(" ", "_"))()
         chases = fault.damage and self.kinds.keys() & set(DURING_REPAIRS) and self.rng.random() < 0.6
         self.chased = fault.damage[0] if chases else None

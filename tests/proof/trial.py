@@ -423,6 +423,7 @@ class Trial:
         if self.tokens:
             self.tokens.verify()
         if self.forced:
+            self.nemesis.allow_snapshots()      # a node that rejoins starts without data
             self.forced.run()
             for tenant in self.tenants:
                 self.check(self.same_content(tenant, "after the recoveries") == tenant.rows, "a recovery has changed the content of database " + tenant.name)
