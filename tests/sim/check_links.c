@@ -15,10 +15,17 @@ static void hear(world *w, sim_node *n, raft_index commit) {
 
 void check_heartbeat_sent(world *w, sim_node *n, const raft_message *m) {
         const raft *r = driver_raft(n->driver);
+        n->heard.sent_us = w->now_us;
         if (raft_trail_term_at(raft_trail_of(r), raft_commit_of(r)) != m->term)
                 return; /* a new leader doesn't know yet what is committed */
         rq_assert(rq_table_put(&w->checks.heartbeats, key_of(m), (void *) (uintptr_t) raft_commit_of(r)) >= 0);
         n->heard.at_us = w->now_us;
+}
+
+/* A leader's first commit includes all that was committed when it sent its earlier heartbeats. */
+void check_leader_committed(sim_node *n) {
+        if (n->heard.sent_us > n->heard.at_us)
+                n->heard.at_us = n->heard.sent_us;
 }
 
 static void check_append_arrived(world *w, sim_node *n, const raft_message *m, rq_bytes records) {

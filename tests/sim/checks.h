@@ -135,6 +135,7 @@ void check_result(world *w, uint64_t number, const sim_request *r, bool counts);
 
 /* check_links.c: no entry arrives twice; what a read with freshness_strict must see if it is asked now. */
 void check_heartbeat_sent(world *w, sim_node *n, const raft_message *m);
+void check_leader_committed(sim_node *n);
 void check_arrived(world *w, sim_node *n, const raft_message *m, rq_bytes records);
 raft_index check_strict_floor(const world *w, const sim_node *n, uint64_t freshness_us);
 

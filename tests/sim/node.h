@@ -71,7 +71,7 @@ typedef struct sim_node {
         struct {                     /* by this driver: check_links.c */
                 raft_index commit, append_last;
                 raft_term append_term;
-                uint64_t at_us;
+                uint64_t at_us, sent_us; /* sent_us: its own last heartbeat */
         } heard;
         bool rebasing;               /* the log was being reset to begin after ... */
         raft_index rebase_index;

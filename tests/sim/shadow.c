@@ -93,6 +93,8 @@ static void observe(world *w, sim_node *n) {
                 world_trace(w, (trace_record) { .event = TRACE_COMMIT, .node = (uint8_t) n->number,
                                                 .peer = TRACE_NOBODY, .term = n->seen_term, .index = commit });
                 check_commit(w, n, n->seen_commit + 1, commit);
+                if (n->seen_role == RAFT_LEADER)
+                        check_leader_committed(n);
                 n->seen_commit = commit;
         } else if (commit < n->seen_commit) {
                 world_fail(w, "commit", "node %u: its commit index falls from %lu to %lu", n->number,
