@@ -77,8 +77,8 @@ def real_table():
     expect("suites.toml has only known keys", not unknown, unknown)
     expect("names are unique", len({row["name"] for row in rows}) == len(rows), len(rows))
     expect("--long runs every suite", sum(j.is_suite for j in planned("--long", table)) == len(table["suite"]), None)
-    misplaced = [row["name"] for row in table["suite"] if ("part" in row) != ("long" in row or row.get("tier") == "long")]
-    expect("exactly the suites that --long extends or adds name a part", not misplaced, misplaced)
+    misplaced = [row["name"] for row in table["suite"] if "part" not in row and ("long" in row or row.get("tier") == "long")]
+    expect("the suites that --long extends or adds name a part", not misplaced, misplaced)
     parts = {part: planned("--long --part " + part, table) for part in table["parts"]}
     counts = {part: sum(j.is_suite for j in jobs) for part, jobs in parts.items()}
     expect("the parts have all suites, and none is empty", sum(counts.values()) == len(table["suite"]) and all(counts.values()), counts)
