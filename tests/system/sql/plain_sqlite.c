@@ -7,7 +7,7 @@
  *   D                                  a new row has an id that SQLite may have drawn at random
  *   C changes last-rowid in-transaction
  * Options: fk for foreign keys.
- * In one thing it is a node, not SQLite: "PRAGMA foreign_keys=" also works within a transaction
+ * In one thing it is a node, not SQLite: "PRAGMA foreign_keys=" also works within a transaction, until a rollback
  * (docs/internals/sessions.md#state). */
 #include <sqlite3.h>
 #include <stdbool.h>
@@ -67,6 +67,23 @@ static void on_row(void *arg, int action, const char *schema, const char *table,
                 (void) puts("D");
 }
 
+static int foreign_keys_before = -1; /* the setting that the open transaction has changed, or -1 */
+static bool has_rolled_back;
+
+static void on_rollback(void *arg) {
+        (void) arg;
+        has_rolled_back = true;
+}
+
+static void end_statement(sqlite3 *db, sqlite3_stmt *stmt) {
+        (void) sqlite3_finalize(stmt);
+        if (has_rolled_back)
+                (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, foreign_keys_before, NULL);
+        if (sqlite3_get_autocommit(db))
+                foreign_keys_before = -1;
+        has_rolled_back = false;
+}
+
 /* Within a transaction SQLite overlooks "PRAGMA foreign_keys=ON" and "=OFF". A node heeds them, or says why it
  * can't. */
 static bool set_foreign_keys(sqlite3 *db, const char *sql) {
@@ -83,6 +100,8 @@ static bool set_foreign_keys(sqlite3 *db, const char *sql) {
                               wanted ? "ON" : "OFF");
                 return false;
         }
+        if (foreign_keys_before < 0)
+                foreign_keys_before = on;
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, wanted, NULL);
         return true;
 }
@@ -109,7 +128,7 @@ static void run(sqlite3 *db, const char *sql) {
                         put_row(stmt, false);
                 if (code != SQLITE_DONE)
                         fail(db);
-                (void) sqlite3_finalize(stmt);
+                end_statement(db, stmt);
                 if (code != SQLITE_DONE)
                         return;
         }
@@ -124,6 +143,7 @@ int main(int argc, char **argv) {
                 return EXIT_FAILURE;
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, argc > 1 && strcmp(argv[1], "fk") == 0, NULL);
         (void) sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DDL, 0, NULL); /* docs/sql.md */
+        (void) sqlite3_rollback_hook(db, on_rollback, NULL);
         (void) sqlite3_update_hook(db, on_row, &had_largest);
         while (getdelim(&text, &capacity, '\0', stdin) > 0) {
                 run(db, text);
