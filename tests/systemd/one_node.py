@@ -514,7 +514,7 @@ def slow_start(machine, tally):
     machine.execute("CREATE TABLE IF NOT EXISTS big(b)")
     client = machine.client(60)
     blob = json.dumps([["INSERT INTO big VALUES(length(?))", "x" * 4000000]]) # long in the log only
-    for _ in range(100):
+    for _ in range(200):        # so much that the share, which a busy machine overshoots, never suffices
         response = client.request("POST", "/db/execute", blob)
         if response.status != 200:
             raise Failure("a large row: %d %s" % (response.status, response.body[:200]))

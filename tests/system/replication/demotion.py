@@ -87,7 +87,7 @@ def a_leader_that_it_never_met(c):
     n1, n2, n3 = c.grown(3)
     n3.kill_tree()
     demoted(led([n1, n2]), "n3")
-    n4 = c.joined("n4", n1, n2)
+    c.joined("n4", n1, n2)
     wait_for("n4 leads", LONG, lambda: ask(n1, "POST", "/leader?wait", {"id": "n4"}, LONG).status == 200)
     n3.start()
     n3.wait_ready(LONG)

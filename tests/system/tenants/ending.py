@@ -280,6 +280,7 @@ def at_the_limit_of_memory_for_pending_writes(c: cases.Case) -> None:
     rolled_back, committed = ([form(tenant) for tenant, form in clients] for _ in range(2))
     for step, _ in rolled_back + committed:
         step(WRITE.ljust(100_000))
+    direct.post("/db/execute", [WRITE + " WHERE 0"])    # outwaits the last holder: a write that meets one needs a quorum to confirm the name
     with ThreadPoolExecutor(len(clients)) as pool, without_quorum(admin):
         writes = [direct.begin("POST", "/db/execute?timeout=10m", [WRITE.ljust(MIB - 1024)]) for _ in range(16)]
         wait_for("the limit", LONG, lambda: row_of(admin, "pending_write_bytes")["used"] > 15 * MIB)
