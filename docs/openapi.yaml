@@ -23,7 +23,7 @@ tags:
     description: |
       See [named databases](databases.md).
 
-      Requests that create, fork, drop, undrop or purge a database, or set `size-limit`, `/db/concurrent` or `/db/read-only`, accept an [idempotency key](http-api.md#idempotency-keys). For 24 hours, a retry of a successful request does nothing, even if another database now has the name. The cluster keeps the newest 30,000 such keys.
+      Requests that create, fork, drop, undrop or purge a database, or set `size-limit`, `/db/transactions`, `/db/concurrent` or `/db/read-only`, accept an [idempotency key](http-api.md#idempotency-keys). For 24 hours, a retry of a successful request does nothing, even if another database now has the name. The cluster keeps the newest 30,000 such keys.
   - name: Loads and backups
   - name: Change streams
   - name: History and undo
@@ -1193,7 +1193,8 @@ paths:
               properties:
                 foreign_keys: {type: boolean, default: true}
                 size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
-                concurrent: {type: boolean, default: false, description: Run its transactions concurrently}
+                transactions: {type: string, enum: [deferred, immediate, concurrent], default: deferred, description: 'Its [transaction mode](transactions.md#choose-a-mode)'}
+                concurrent: {type: boolean, default: false, description: '`true` is the same as `"transactions":"concurrent"`'}
                 owner: {$ref: '#/components/schemas/AccessName', description: 'Also create a role and a user of this name, with all privileges in the database, and a token'}
                 expires: {$ref: '#/components/schemas/Expiry', description: 'The expiry of the owner''s token (default: never)'}
       responses:
@@ -1270,7 +1271,8 @@ paths:
               additionalProperties: false
               properties:
                 size_limit: {type: integer, minimum: 0, description: 'Bytes; 0 for no limit'}
-                concurrent: {type: boolean, description: 'Default: as in the source'}
+                transactions: {type: string, enum: [deferred, immediate, concurrent], description: 'Default: as in the source'}
+                concurrent: {type: boolean, description: 'Switches the mode `concurrent` on or off. Default: as in the source'}
       responses:
         '201':
           description: The new database
@@ -1577,10 +1579,47 @@ paths:
         '500': {$ref: '#/components/responses/Failed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
+  /db/transactions:
+    put:
+      operationId: setTransactionMode
+      summary: Choose the transaction mode of the database
+      description: The [mode](transactions.md#choose-a-mode) applies to transactions that begin afterwards.
+      tags: [Databases]
+      security: [{basic: [all]}, {token: [all]}]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/Idempotency-Key'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [transactions]
+              additionalProperties: false
+              properties:
+                transactions: {type: string, enum: [deferred, immediate, concurrent], description: '`deferred`, `immediate` or `concurrent`'}
+            example: {transactions: immediate}
+      responses:
+        '200':
+          description: The log index after which the mode applies
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Document'}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Denied'}
+        '403': {$ref: '#/components/responses/Foreign'}
+        '408': {$ref: '#/components/responses/Late'}
+        '409': {$ref: '#/components/responses/Conflict'}
+        '413': {$ref: '#/components/responses/TooLarge'}
+        '415': {$ref: '#/components/responses/BadEncoding'}
+        '429': {$ref: '#/components/responses/Slowed'}
+        '500': {$ref: '#/components/responses/Failed'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+        '504': {$ref: '#/components/responses/TimedOut'}
   /db/concurrent:
     put:
       operationId: enableConcurrent
-      summary: Run the transactions of the database concurrently
+      summary: Choose the transaction mode `concurrent`
       tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
@@ -1604,7 +1643,7 @@ paths:
         '504': {$ref: '#/components/responses/TimedOut'}
     delete:
       operationId: disableConcurrent
-      summary: Run the transactions of the database one at a time
+      summary: Return from the transaction mode `concurrent` to `deferred`
       tags: [Databases]
       security: [{basic: [all]}, {token: [all]}]
       parameters:
@@ -3805,7 +3844,7 @@ components:
       name: exclusive
       in: query
       x-rq-extension: true
-      description: Takes the write lock even in a database with the setting `concurrent`, as `BEGIN EXCLUSIVE` does
+      description: Takes the write lock even in a database with concurrent transactions, as `BEGIN EXCLUSIVE` does
       schema: {type: boolean, const: true}
     row_ids_only:
       name: row_ids_only
@@ -4271,7 +4310,7 @@ components:
         grants: {type: array, items: {$ref: '#/components/schemas/Grant'}}
     Database:
       type: object
-      description: The default database has only name, id, state, concurrent and read_only
+      description: The default database has only name, id, state, transactions, concurrent and read_only
       required: [name, id, state]
       properties:
         name: {type: string}
@@ -4279,7 +4318,8 @@ components:
         state: {enum: [live, dropped, staged, purged]}
         bytes: {type: integer, description: 'Its size on this node, without free pages. Absent for a user without select on the database'}
         size_limit: {type: integer, description: 'Bytes; 0 for no limit'}
-        concurrent: {type: boolean, description: Its transactions run concurrently. Absent if that is off}
+        transactions: {type: string, enum: [immediate, concurrent], description: Its transaction mode. Absent if that is `deferred`}
+        concurrent: {type: boolean, description: Its transaction mode is `concurrent`. Absent otherwise}
         read_only: {type: boolean, description: Writes fail. Absent if that is off}
         removed: {type: object, description: 'After a drop with_owner: the names of `users` and `roles`'}
         created: {type: string, format: date-time}

@@ -176,8 +176,9 @@ static bool sets_switches(const change *ch) {
 }
 
 /* An older leader accepts a switch that it doesn't know, and older members ignore it. */
-static uint32_t known_switches(const change *ch, uint32_t switches) {
-        return switches & setting_catalog_switches(ch->header->feature_level);
+static uint32_t changed_switches(const change *ch, uint32_t switches, uint32_t off) {
+        const uint32_t known = setting_catalog_switches(ch->header->feature_level);
+        return setting_change_switches(switches, ch->asked->switches_on & known, off & known);
 }
 
 /* The hash of the change in its receipt; 0: it gets none. All ways to create a database count as one operation,
@@ -293,7 +294,7 @@ static void create(const change *ch, bool forks) {
                 .created_us = ch->header->clock_us, .expires_us = staged ? expiry_of(ch) : 0,
                 .size_limit = asked->size_limit, .create_key = asked->key,
                 .is_namespace = asked->is_namespace && has_rules_0_5(ch),
-                .switches = known_switches(ch, asked->switches_on),
+                .switches = changed_switches(ch, 0, 0),
         };
         (void) snprintf(e.name, sizeof e.name, "%s", asked->name);
         catalog_append(c, &e);
@@ -344,8 +345,7 @@ static void set_switches(const change *ch) {
         if (!is_default && e == NULL)
                 return;
         uint32_t *switches = is_default ? &ch->catalog->default_switches : &e->switches;
-        *switches = (*switches | known_switches(ch, ch->asked->switches_on)) &
-                    ~known_switches(ch, ch->asked->switches_off);
+        *switches = changed_switches(ch, *switches, ch->asked->switches_off);
 }
 
 static void purge(const change *ch) {

@@ -62,6 +62,8 @@ static bool read_setting(const json_t *entry, setting_id id, database_settings *
         char *end = NULL;
         if (value == NULL)
                 return true;
+        if (setting_table[id].type == SETTING_TYPE_MODE)
+                return settings_set_transaction_mode(s, json_string_value(value));
         if (setting_table[id].type == SETTING_TYPE_SWITCH) {
                 settings_set(s, id, json_is_true(value));
                 return json_is_boolean(value);

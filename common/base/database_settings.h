@@ -19,13 +19,28 @@ typedef enum setting_id {
         DB_SETTING_HISTORY,
         DB_SETTING_CONCURRENT,
         DB_SETTING_READ_ONLY,
+        DB_SETTING_IMMEDIATE,
         DB_SETTING_COUNT,
 } setting_id;
 
 typedef enum setting_type {
         SETTING_TYPE_SWITCH, /* 0 or 1. PUT on its route sets it, and DELETE clears it */
         SETTING_TYPE_LIMIT,  /* bytes, or 0 for none. PUT takes {"NAME":BYTES}. The default database has none */
+        SETTING_TYPE_MODE,   /* stored as a switch, but written as the name of a transaction_mode. PUT takes
+                              * {"NAME":"MODE"} */
 } setting_type;
+
+/* What a plain BEGIN does. Users make this one choice. It is stored in two switches, DB_SETTING_CONCURRENT and
+ * DB_SETTING_IMMEDIATE, because the first is older than the choice, and still has its own name and route. */
+typedef enum transaction_mode {
+        TRANSACTIONS_DEFERRED,
+        TRANSACTIONS_IMMEDIATE,
+        TRANSACTIONS_CONCURRENT,
+        TRANSACTION_MODES,
+} transaction_mode;
+
+extern const char *const transaction_mode_names[TRANSACTION_MODES];
+#define TRANSACTION_MODE_CHOICES "deferred, immediate or concurrent"
 
 typedef struct setting_row {
         const char *name;  /* in JSON */
@@ -58,6 +73,9 @@ uint32_t setting_level(uint32_t set);
 /* The set of switches that the catalog has at this feature level. All are initially off. */
 uint32_t setting_catalog_switches(uint32_t level);
 
+/* A set of switches after a change. Turning on one transaction mode turns off the other. */
+uint32_t setting_change_switches(uint32_t switches, uint32_t on, uint32_t off);
+
 /* The values of some settings. {0} has none. */
 typedef struct database_settings {
         uint32_t known;
@@ -71,6 +89,10 @@ static inline bool settings_have(const database_settings *s, setting_id id) {
 /* The initial value, if it is not known. */
 uint64_t settings_get(const database_settings *s, setting_id id);
 void settings_set(database_settings *s, setting_id id, uint64_t value);
+
+transaction_mode settings_transaction_mode(const database_settings *s);
+/* Sets both switches. False: no mode has this name, or it is NULL. */
+bool settings_set_transaction_mode(database_settings *s, const char *name);
 
 /* Takes the values that s lacks from other: all of them, or those that a fork inherits. */
 void settings_merge(database_settings *s, const database_settings *other);

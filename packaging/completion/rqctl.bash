@@ -12,6 +12,7 @@ _rqctl() {
   -a | --alternatives | -p | --port | -P | --prefix | -u | --user | -t | --http-timeout | --database | --databases | --jobs | --baseline | --before-migration | --placeholder | --skip | --allow | --size-limit | --id | --role | --claims | --expires | --comment | --owner | --ssh | --wait | --interval | --heartbeat | --name | --as-of | --to-time | --cluster | --to-index | --object | --from | --to | --table | --connections | --seconds | --rate | --batch | --reads) ;;
   bench) mapfile -t COMPREPLY < <(compgen -W 'insert queue read mixed' -- "$cur") ;;
   --level) mapfile -t COMPREPLY < <(compgen -W 'none weak linearizable strong' -- "$cur") ;;
+  --transactions) mapfile -t COMPREPLY < <(compgen -W 'deferred immediate concurrent' -- "$cur") ;;
   --access) mapfile -t COMPREPLY < <(compgen -W 'replace skip' -- "$cur") ;;
   --convention) mapfile -t COMPREPLY < <(compgen -W 'drizzle prisma diesel flyway goose dbmate atlas wrangler sqlx golang-migrate plain' -- "$cur") ;;
   foreign-keys) mapfile -t COMPREPLY < <(compgen -W 'check off on' -- "$cur") ;;
@@ -25,13 +26,13 @@ _rqctl() {
   user) mapfile -t COMPREPLY < <(compgen -W 'create drop hash-password list password roles' -- "$cur") ;;
   token) mapfile -t COMPREPLY < <(compgen -W 'create list revoke' -- "$cur") ;;
   jwt-key) mapfile -t COMPREPLY < <(compgen -W 'add list remove revoke' -- "$cur") ;;
-  database) mapfile -t COMPREPLY < <(compgen -W 'concurrent create drop fork limit list purge read-only restore undrop urls usage' -- "$cur") ;;
+  database) mapfile -t COMPREPLY < <(compgen -W 'concurrent create drop fork limit list purge read-only restore transactions undrop urls usage' -- "$cur") ;;
   debug) mapfile -t COMPREPLY < <(compgen -W 'bundle' -- "$cur") ;;
   *)
     if [[ $cur == -* ]]; then
       mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --concurrent --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --profile --rate --reads --replace --replica --role --scheme --seconds --secure --size-limit --skewed --socket
-        --allow --before-migration --convention --heartbeat --interval --name --out-of-order --placeholder --skip --with-access
+        --allow --before-migration --convention --heartbeat --interval --name --out-of-order --placeholder --skip --transactions --with-access
         --baseline --databases --dry-run --force --jobs --sort --status --with-owner
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else

@@ -31,7 +31,8 @@ const task_option option_table[] = {
         { { "node add" }, "--replica", "a read replica; without =ADDRESS, it listens only on localhost" },
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
-        { { "database create", "database fork" }, "--concurrent", "run its transactions concurrently" },
+        { { "database create", "database fork" }, "--transactions MODE", TRANSACTION_MODE_CHOICES },
+        { { "database create", "database fork" }, "--concurrent", "the same as --transactions concurrent" },
         { { "database create", "migrate" }, "--no-foreign-keys", "do not enforce foreign keys" },
         { { "database create" }, "--owner USER", "also create a user confined to it, and print a token" },
         { { "database create", "token create" }, "--expires TIME", "the token's expiry: 30d, 12h, a date, or never" },
@@ -130,6 +131,7 @@ static const struct option flags[] = {
         { "latest", no_argument, NULL, LATEST },
         { "extensions-path", required_argument, NULL, EXTENSIONS },
         { "size-limit", required_argument, NULL, SETTING + DB_SETTING_SIZE_LIMIT },
+        { "transactions", required_argument, NULL, SETTING + DB_SETTING_IMMEDIATE },
         { "concurrent", no_argument, NULL, SETTING + DB_SETTING_CONCURRENT },
         { "no-foreign-keys", no_argument, NULL, SETTING + DB_SETTING_FOREIGN_KEYS },
         { "id", required_argument, NULL, ID },
@@ -199,13 +201,23 @@ static rq_err take_for_bench(const session *s, bench_options *b, int flag) {
 /* The option of a switch reverses its initial value. */
 static rq_err take_setting(const session *s, database_options *d, setting_id id) {
         const setting_row *row = &setting_table[id];
+        const database_settings before = d->settings;
         uint64_t value = !row->initial;
         if (row->type == SETTING_TYPE_LIMIT && !control_read_size(s, optarg, &value)) {
                 session_usage_error(s, "%s takes " CONTROL_SIZE_FORM ", not %s", row->flag, optarg);
                 return RQ_EINVAL;
         }
-        settings_set(&d->settings, id, value);
-        return RQ_OK;
+        if (row->type != SETTING_TYPE_MODE) {
+                settings_set(&d->settings, id, value);
+        } else if (!settings_set_transaction_mode(&d->settings, optarg)) {
+                session_usage_error(s, "%s takes " TRANSACTION_MODE_CHOICES ", not %s", row->flag, optarg);
+                return RQ_EINVAL;
+        }
+        if (!settings_have(&before, DB_SETTING_CONCURRENT) ||
+            settings_transaction_mode(&before) == settings_transaction_mode(&d->settings))
+                return RQ_OK;
+        session_usage_error(s, "the options choose two transaction modes: give only one --transactions MODE");
+        return RQ_EINVAL;
 }
 
 static rq_err take_id(const session *s, database_options *d) {

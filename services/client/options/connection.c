@@ -459,7 +459,7 @@ static void make_grammar(grammar *g, const char *own_letters, const struct optio
 /* The options of each version after 0.5, newest first. None makes an abbreviation of an older option ambiguous. */
 static const char *const recent_options[] = {
         " allow before-migration convention heartbeat interval name out-of-order placeholder skip spreadsheet"
-        " with-access ",
+        " transactions with-access ",
         " baseline concurrent databases dry-run force jobs sort status with-owner write ",
 };
 

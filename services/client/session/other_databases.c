@@ -19,13 +19,23 @@ void name_list_add(name_list *list, rq_bytes name) {
                                                         (const char *) name.data);
 }
 
+static rq_bytes switch_name(setting_id id) {
+        return rq_bytes_text(setting_table[id].type == SETTING_TYPE_MODE
+                                     ? transaction_mode_names[TRANSACTIONS_IMMEDIATE] : setting_table[id].name);
+}
+
+bool switch_is_on_in(const json_value *object, setting_id id) {
+        const json_value *value = json_member(object, setting_table[id].name);
+        return setting_table[id].in_catalog && value != NULL &&
+               (value->kind == JSON_TRUE ||
+                (value->kind == JSON_STRING && rq_bytes_equal(value->text, switch_name(id))));
+}
+
 name_list switches_in(const json_value *object) {
         name_list names = {0};
-        for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
-                const json_value *value = json_member(object, setting_table[id].name);
-                if (setting_table[id].in_catalog && value != NULL && value->kind == JSON_TRUE)
-                        name_list_add(&names, rq_bytes_text(setting_table[id].name));
-        }
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++)
+                if (switch_is_on_in(object, id))
+                        name_list_add(&names, switch_name(id));
         return names;
 }
 

@@ -2,6 +2,7 @@
 #ifndef RQ_CLIENT_SESSION_OTHER_DATABASES_H
 #define RQ_CLIENT_SESSION_OTHER_DATABASES_H
 
+#include "base/database_settings.h"
 #include "core/answer_tree.h"
 #include "session/session.h"
 
@@ -15,6 +16,7 @@ void name_list_add(name_list *list, rq_bytes name);
 
 /* The catalog's switches that are on in an entry of /databases, or in the settings of /status. Accepts NULL. */
 name_list switches_in(const json_value *object);
+bool switch_is_on_in(const json_value *object, setting_id id);
 
 /* Whether the node says that the user lacks this cluster permission. Asking leaves no denial in the node's audit log.
  * of_file: only a user of the -auth file needs it. */

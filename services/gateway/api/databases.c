@@ -31,11 +31,17 @@ enum { PROBLEM_BYTES = PARAM_WARNING_BYTES };
 
 /* --- responses ------------------------------------------------------------------------ */
 
-/* Lists only those that are on. */
+/* Lists only those that differ from their initial value. */
 static json_t *with_switches(json_t *take_object, uint32_t switches) {
-        for (setting_id id = 0; id < DB_SETTING_COUNT; id++)
-                if ((switches & setting_bit(id)) != 0)
-                        take_object = document_set(take_object, setting_table[id].name, json_true());
+        const database_settings s = catalog_entry_settings(&(catalog_entry) { .switches = switches });
+        const transaction_mode mode = settings_transaction_mode(&s);
+        for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
+                const setting_row *row = &setting_table[id];
+                if (row->type == SETTING_TYPE_MODE && mode != TRANSACTIONS_DEFERRED)
+                        take_object = document_set(take_object, row->name, json_string(transaction_mode_names[mode]));
+                else if ((switches & setting_bit(id)) != 0)
+                        take_object = document_set(take_object, row->name, json_true());
+        }
         return take_object;
 }
 
@@ -258,6 +264,9 @@ static const char *read_member(const action *a, const char *name, const json_t *
         const json_int_t number = json_is_integer(value) ? json_integer_value(value) : -1;
         const setting_id id = setting_named(name);
         if (id != DB_SETTING_COUNT && takes_setting(a, id)) {
+                if (setting_table[id].type == SETTING_TYPE_MODE)
+                        return settings_set_transaction_mode(&order->settings, json_string_value(value))
+                                       ? NULL : "must be " TRANSACTION_MODE_CHOICES;
                 if (setting_table[id].type == SETTING_TYPE_SWITCH) {
                         settings_set(&order->settings, id, json_is_true(value));
                         return json_is_boolean(value) ? NULL : "must be true or false";
@@ -292,6 +301,11 @@ static const char *read_options(const action *a, json_t *options, lifecycle_orde
         }
         if (a->operation == OPERATION(SET_LIMIT) && order->settings.known == 0)
                 return "the body must be {\"size_limit\":BYTES}, with 0 for no limit";
+        const json_t *concurrent = json_object_get(options, setting_table[DB_SETTING_CONCURRENT].name);
+        const char *mode = json_string_value(json_object_get(options, setting_table[DB_SETTING_IMMEDIATE].name));
+        if (concurrent != NULL && mode != NULL &&
+            json_is_true(concurrent) != (strcmp(mode, transaction_mode_names[TRANSACTIONS_CONCURRENT]) == 0))
+                return "\"concurrent\" in the body contradicts \"transactions\": remove \"concurrent\"";
         if (json_object_get(options, "expires") != NULL && json_object_get(options, "owner") == NULL)
                 return "\"expires\" in the body applies to the token of \"owner\", which is missing";
         return NULL;

@@ -73,6 +73,8 @@
             MAY(ALL),                    DB(P(SCHEMA)),           TEXT, BODY_NONE, NOTHING)         \
         ROW(foreign_keys_check,      "/db/foreign-keys/check", EXACT,  GET,                         \
             MAY(QUERY),                  DB(P(SELECT)),           TEXT, BODY_NONE, NOTHING)         \
+        ROW(catalog_switch,          "/db/transactions",      EXACT,  PUT,                          \
+            MAY(ALL),                    DB(P(SCHEMA)),           TEXT, 4096,      NOTHING)         \
         ROW(catalog_switch,          "/db/concurrent",        EXACT,  PUT | DELETE,                 \
             MAY(ALL),                    DB(P(SCHEMA)),           TEXT, 4096,      NOTHING)         \
         ROW(catalog_switch,          "/db/read-only",         EXACT,  PUT | DELETE,                 \

@@ -215,9 +215,13 @@ static void add_store(json_t *root, const exchange *ex) {
         merge_document(store, root, "store", documents_of(ex, DOCUMENT_OF_STORE));
         damage_status_restrict(ex, store);
         const bool is_described = database_status_select(ex, store);
-        /* The value that this gateway applies to transactions. */
-        (void) json_object_set_new(json_object_get(store, "settings"), setting_table[DB_SETTING_CONCURRENT].name,
-                                   json_boolean(database_is_concurrent(gw, ex->params.database)));
+        /* The mode that this gateway applies to transactions. */
+        const transaction_mode mode = database_transaction_mode(gw, ex->params.database);
+        json_t *settings = json_object_get(store, "settings");
+        (void) json_object_set_new(settings, setting_table[DB_SETTING_CONCURRENT].name,
+                                   json_boolean(mode == TRANSACTIONS_CONCURRENT));
+        (void) json_object_set_new(settings, setting_table[DB_SETTING_IMMEDIATE].name,
+                                   json_string(transaction_mode_names[mode]));
         familiar_status(gw, store);
         static const char *const derived[] = { "db_conf", "dir_size", "dir_size_friendly", "snapshot_store" };
         for (size_t i = 0; !is_described && i < sizeof derived / sizeof derived[0]; i++)

@@ -17,14 +17,17 @@ typedef struct cached {
         uint64_t number;
 } cached;
 
+typedef struct database_list {
+        size_t count;
+        uint64_t numbers[DATABASES_MAX + 1]; /* rising */
+} database_list;
+
 struct database_names {
         rq_hash_key key;
         rq_table by_hash; /* of two names with one hash, only the later one is cached */
         rq_buf announced;
-        uint64_t concurrent[DATABASES_MAX + 1]; /* by rising number */
-        size_t concurrent_count;
-        uint64_t present[DATABASES_MAX];        /* those that are not dropped, likewise, */
-        size_t present_count;
+        database_list concurrent, immediate;    /* by their transaction mode */
+        database_list present;                  /* those that are not dropped, */
         uint64_t present_index;                 /* as of this entry; 0: not known */
         uint64_t drop_index;                    /* of the last announcement that changed one of them */
         bool default_is_read_only;
@@ -56,17 +59,11 @@ database_names *database_names_free(database_names *names) {
         return NULL;
 }
 
-/* A store that is replaying its log, or has lost its data, may know less than it has announced before. */
-static void take_concurrent(database_names *names, const Rq__AccessState *state) {
-        const bool is_current = !state->catching_up && !state->damaged;
-        if (names->has_caught_up && !is_current)
-                return;
-        names->has_caught_up = is_current;
-        names->default_is_read_only = state->default_is_read_only;
+static void take_list(database_list *list, const Rq__AccessState *state, const uint64_t *numbers, size_t count) {
         if (!state->only_new)
-                names->concurrent_count = 0;
-        for (size_t i = 0; i < state->n_concurrent && names->concurrent_count <= DATABASES_MAX; i++)
-                names->concurrent[names->concurrent_count++] = state->concurrent[i];
+                list->count = 0;
+        for (size_t i = 0; i < count && list->count <= DATABASES_MAX; i++)
+                list->numbers[list->count++] = numbers[i];
 }
 
 static int compare_numbers(const void *a, const void *b) {
@@ -74,9 +71,25 @@ static int compare_numbers(const void *a, const void *b) {
         return (x > y) - (x < y);
 }
 
-bool database_is_concurrent(const gateway *gw, uint64_t database) {
-        const database_names *names = gw->names;
-        return bsearch(&database, names->concurrent, names->concurrent_count, sizeof database, compare_numbers) != NULL;
+static bool is_listed(const database_list *list, uint64_t database) {
+        return bsearch(&database, list->numbers, list->count, sizeof database, compare_numbers) != NULL;
+}
+
+/* A store that is replaying its log, or has lost its data, may know less than it has announced before. */
+static void take_switches(database_names *names, const Rq__AccessState *state) {
+        const bool is_current = !state->catching_up && !state->damaged;
+        if (names->has_caught_up && !is_current)
+                return;
+        names->has_caught_up = is_current;
+        names->default_is_read_only = state->default_is_read_only;
+        take_list(&names->concurrent, state, state->concurrent, state->n_concurrent);
+        take_list(&names->immediate, state, state->immediate, state->n_immediate);
+}
+
+transaction_mode database_transaction_mode(const gateway *gw, uint64_t database) {
+        return is_listed(&gw->names->concurrent, database)  ? TRANSACTIONS_CONCURRENT
+               : is_listed(&gw->names->immediate, database) ? TRANSACTIONS_IMMEDIATE
+                                                            : TRANSACTIONS_DEFERRED;
 }
 
 bool database_is_read_only(const exchange *ex) {
@@ -86,7 +99,7 @@ bool database_is_read_only(const exchange *ex) {
 bool database_is_dropped(const gateway *gw, uint64_t database) {
         const database_names *names = gw->names;
         return database != DEFAULT_DATABASE && database <= names->present_index &&
-               bsearch(&database, names->present, names->present_count, sizeof database, compare_numbers) == NULL;
+               !is_listed(&names->present, database);
 }
 
 uint64_t database_drops_stamp(const gateway *gw) { return gw->names->drop_index; }
@@ -95,17 +108,15 @@ uint64_t database_drops_stamp(const gateway *gw) { return gw->names->drop_index;
 static void take_present(gateway *gw, const Rq__AccessState *state) {
         RQ_CLEANUP(rq_buf_done) rq_buf dropped = {0};
         database_names *names = gw->names;
-        const size_t kept = state->only_new ? names->present_count : 0;
+        const size_t kept = state->only_new ? names->present.count : 0;
         const bool is_usable = !state->catching_up && !state->damaged && kept + state->n_present <= DATABASES_MAX;
         uint64_t number;
         names->present_index = is_usable ? state->catalog_index : 0;
-        for (size_t i = kept; is_usable && i < names->present_count; i++)
-                if (i >= state->n_present || state->present[i] != names->present[i])
+        for (size_t i = kept; is_usable && i < names->present.count; i++)
+                if (i >= state->n_present || state->present[i] != names->present.numbers[i])
                         names->drop_index = state->catalog_index;
-        for (size_t i = 0; is_usable && i < state->n_present; i++)
-                names->present[kept + i] = state->present[i];
         if (is_usable)
-                names->present_count = kept + state->n_present;
+                take_list(&names->present, state, state->present, state->n_present);
         if (state->only_new)
                 return;
         for (size_t cursor = 0; rq_table_next(&gw->usage.named, &cursor, &number) != NULL;)
@@ -121,7 +132,7 @@ static void take_present(gateway *gw, const Rq__AccessState *state) {
 
 rq_err database_names_announce(gateway *gw, const Rq__AccessState *state, rq_bytes announced) {
         database_names *names = gw->names;
-        take_concurrent(names, state);
+        take_switches(names, state);
         take_present(gw, state);
         if (!state->only_new)
                 names->announced.size = 0;

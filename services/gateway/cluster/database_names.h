@@ -7,6 +7,7 @@
 #define RQ_GATEWAY_DATABASE_NAMES_H
 
 #include "access.pb-c.h"
+#include "base/database_settings.h"
 #include "request/exchange.h"
 
 typedef struct database_names database_names;
@@ -18,9 +19,9 @@ database_names *database_names_free(database_names *names); /* accepts NULL, ret
 rq_err database_names_announce(gateway *gw, const Rq__AccessState *state, rq_bytes announced);
 rq_bytes database_names_announced(const database_names *names);
 
-/* Whether the database of this number has the setting `concurrent`, as this node's store has last announced. The node
- * that took a change knows it before it responds; others, once they have its entry. */
-bool database_is_concurrent(const gateway *gw, uint64_t database);
+/* The transaction mode of the database of this number, as this node's store has last announced. The node that took
+ * a change knows it before it responds; others, once they have its entry. */
+transaction_mode database_transaction_mode(const gateway *gw, uint64_t database);
 
 /* For a request whose name was confirmed. Of the default database: as last announced. */
 bool database_is_read_only(const exchange *ex);

@@ -160,7 +160,8 @@ static bool may_be_concurrent(const exchange *ex) {
         const sql_begin_mode mode = ex->op->begin_mode;
         return ex->may_write && gw->node.role == ROLE_LEADER && gw->node.feature_level >= ID_FLOORS_LEVEL &&
                (mode == SQL_BEGINS_CONCURRENT ||
-                (mode != SQL_BEGINS_EXCLUSIVE && database_is_concurrent(gw, ex->params.database)));
+                (mode != SQL_BEGINS_EXCLUSIVE &&
+                 database_transaction_mode(gw, ex->params.database) == TRANSACTIONS_CONCURRENT));
 }
 
 static transaction_run run_of(const operation *op, uint64_t now_us) {
@@ -201,6 +202,7 @@ void writers_begin(exchange *ex) {
         operation *op = ex->op;
         op->restart = writers_begin;
         op->interactive.floor_count = 0;
+        op->writes |= ex->may_write && database_transaction_mode(ex->gw, ex->params.database) == TRANSACTIONS_IMMEDIATE;
         write_lock *lock = may_be_concurrent(ex) ? write_locks_find_or_add(ex->gw, ex->params.database) : NULL;
         const insert_plan plan = lock != NULL ? plan_of(ex) : (insert_plan) {0};
         queue_member *m = member_of(lock, &op->interactive.id);

@@ -84,7 +84,12 @@ static bool set(loading *l, setting_id id, uint64_t value) {
         char body[BODY_BYTES];
         if (row->type == SETTING_TYPE_SWITCH)
                 return ask(l, value != 0 ? "PUT" : "DELETE", "databases", row->route, "");
-        (void) snprintf(body, sizeof body, "{\"%s\":%" PRIu64 "}", row->name, value < INT64_MAX ? value : INT64_MAX);
+        if (row->type == SETTING_TYPE_MODE)
+                (void) snprintf(body, sizeof body, "{\"%s\":\"%s\"}", row->name,
+                                transaction_mode_names[settings_transaction_mode(&l->current->settings)]);
+        else
+                (void) snprintf(body, sizeof body, "{\"%s\":%" PRIu64 "}", row->name,
+                                value < INT64_MAX ? value : INT64_MAX);
         return ask(l, "PUT", "databases", row->route, body);
 }
 
@@ -92,8 +97,7 @@ static bool set(loading *l, setting_id id, uint64_t value) {
 static bool set_all(loading *l, const json_value *existing) {
         const database_settings *s = &l->current->settings;
         for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
-                const setting_row *row = &setting_table[id];
-                const bool is_off = row->in_catalog && !document_is_true(json_member(existing, row->name));
+                const bool is_off = setting_table[id].in_catalog && !switch_is_on_in(existing, id);
                 if (settings_have(s, id) && (s->values[id] != 0 || !is_off) && !set(l, id, s->values[id]))
                         return false;
         }
@@ -101,8 +105,7 @@ static bool set_all(loading *l, const json_value *existing) {
 }
 
 static bool upload(loading *l, const json_value *existing) {
-        const bool is_read_only = document_is_true(json_member(existing, setting_table[DB_SETTING_READ_ONLY].name));
-        const char *action = is_read_only ? "/db/load?force" : "/db/load";
+        const char *action = switch_is_on_in(existing, DB_SETTING_READ_ONLY) ? "/db/load?force" : "/db/load";
         char path[PATH_BYTES];
         FILE *member = archive_file_member(&l->file, l->current);
         if (member == NULL) {

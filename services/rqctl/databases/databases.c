@@ -1,4 +1,4 @@
-/* rqctl database create|list|fork|limit|concurrent|read-only|undrop */
+/* rqctl database create|list|fork|limit|transactions|concurrent|read-only|undrop */
 #include "databases/databases.h"
 
 #include <inttypes.h>
@@ -209,6 +209,20 @@ void control_database_limit(control *c, int count, char **words) {
                 control_done(c, "The database %s has no size limit.", words[1]);
         else
                 control_done(c, "The database %s is limited to %s.", words[1], size_text(bytes, text));
+}
+
+void control_database_transactions(control *c, int count, char **words) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        const setting_row *row = &setting_table[DB_SETTING_IMMEDIATE];
+        char body[BODY_BYTES];
+        (void) count;
+        (void) snprintf(body, sizeof body, "{\"%s\":\"%s\"}", row->name, words[2]);
+        c->is_misused = !settings_set_transaction_mode(&(database_settings) {0}, words[2]);
+        if (c->is_misused)
+                session_usage_error(&c->s, "database transactions takes " TRANSACTION_MODE_CHOICES ", not %s",
+                                    words[2]);
+        else if (change(c, "PUT", words[1], row->route, body, &r))
+                control_done(c, "Transactions in the database %s are %s.", words[1], words[2]);
 }
 
 void control_database_switch(control *c, int count, char **words) {

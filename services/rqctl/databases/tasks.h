@@ -12,6 +12,7 @@ void control_database_list(control *c, int count, char **words);
 void control_database_create(control *c, int count, char **words);
 void control_database_fork(control *c, int count, char **words);
 void control_database_limit(control *c, int count, char **words);
+void control_database_transactions(control *c, int count, char **words);
 void control_database_switch(control *c, int count, char **words); /* words[0] ends the route of the setting */
 void control_database_undrop(control *c, int count, char **words);
 

@@ -5,30 +5,37 @@
 #include "base/cleanup.h"
 #include "catalog_names.h"
 
+/* The numbers of the live databases with this switch, from the position `first` on. NULL: out of memory. */
+static uint64_t *list_with_switch(const database_catalog *c, size_t first, setting_id id, size_t *count) {
+        uint64_t *numbers = calloc(c->count - first + 1, sizeof *numbers);
+        if (numbers != NULL && first == 0 && (c->default_switches & setting_bit(id)) != 0)
+                numbers[(*count)++] = DEFAULT_DATABASE;
+        for (size_t i = first; numbers != NULL && i < c->count; i++)
+                if (c->entries[i].state == DATABASE_LIVE && (c->entries[i].switches & setting_bit(id)) != 0)
+                        numbers[(*count)++] = c->entries[i].number;
+        return numbers;
+}
+
 /* With the databases from the position `first` on. */
 static rq_err send_state(ipc_link *link, Rq__AccessState state, const database_catalog *c, size_t first) {
-        const uint32_t bit = setting_bit(DB_SETTING_CONCURRENT);
-        RQ_CLEANUP(rq_freep) uint64_t *concurrent = calloc(c->count - first + 1, sizeof *concurrent);
+        RQ_CLEANUP(rq_freep) uint64_t *concurrent = list_with_switch(c, first, DB_SETTING_CONCURRENT,
+                                                                     &state.n_concurrent);
+        RQ_CLEANUP(rq_freep) uint64_t *immediate = list_with_switch(c, first, DB_SETTING_IMMEDIATE, &state.n_immediate);
         RQ_CLEANUP(rq_freep) uint64_t *present = calloc(c->count - first + 1, sizeof *present);
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf names = {0};
-        if (concurrent == NULL || present == NULL)
+        if (concurrent == NULL || immediate == NULL || present == NULL)
                 return RQ_ENOMEM;
         state.default_is_read_only = catalog_has_switch(c, DEFAULT_DATABASE, DB_SETTING_READ_ONLY);
         state.catalog_index = c->index;
         state.only_new = first > 0;
-        if (first == 0 && (c->default_switches & bit) != 0)
-                concurrent[state.n_concurrent++] = DEFAULT_DATABASE;
-        for (size_t i = first; i < c->count; i++) {
-                const catalog_entry *e = &c->entries[i];
-                if (e->state == DATABASE_LIVE && (e->switches & bit) != 0)
-                        concurrent[state.n_concurrent++] = e->number;
-                if (e->state != DATABASE_DROPPED)
-                        present[state.n_present++] = e->number;
-        }
+        for (size_t i = first; i < c->count; i++)
+                if (c->entries[i].state != DATABASE_DROPPED)
+                        present[state.n_present++] = c->entries[i].number;
         if (catalog_names_pack(c, first, &names) < 0)
                 return RQ_ENOMEM;
         state.concurrent = concurrent;
+        state.immediate = immediate;
         state.present = present;
         if (rq_buf_reserve(&body, rq__access_state__get_packed_size(&state) + 1) < 0)
                 return RQ_ENOMEM;

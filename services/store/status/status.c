@@ -523,14 +523,18 @@ static json_t *foreign_keys(database *d) {
 /* is_history_on: as the section `history` has it. */
 static json_t *settings(const store *s, database *d, bool is_history_on) {
         database_settings all = catalog_settings(router_catalog(s->router), d->options.number);
+        const char *mode = transaction_mode_names[settings_transaction_mode(&all)];
         json_t *o = json_object();
         settings_set(&all, DB_SETTING_FOREIGN_KEYS, applier_foreign_keys(d->applier));
         settings_set(&all, DB_SETTING_HISTORY, is_history_on);
         settings_set(&all, DB_SETTING_CHANGES, d->state.changes_from != 0);
         for (setting_id id = 0; id < DB_SETTING_COUNT; id++) {
                 const uint64_t value = settings_get(&all, id);
-                const bool is_switch = setting_table[id].type == SETTING_TYPE_SWITCH;
-                (void) json_object_set_new(o, setting_table[id].name, is_switch ? json_boolean(value) : number(value));
+                const setting_type type = setting_table[id].type;
+                (void) json_object_set_new(o, setting_table[id].name,
+                                           type == SETTING_TYPE_SWITCH ? json_boolean(value)
+                                           : type == SETTING_TYPE_MODE ? json_string(mode)
+                                                                       : number(value));
         }
         return o;
 }

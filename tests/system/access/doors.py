@@ -37,6 +37,7 @@ DOORS = [
     ("history", "PUT", "/db/history", None, "all"), ("forget", "POST", "/db/history/forget", None, "all"),
     ("foreign_keys", "GET", "/db/foreign-keys", None, GRANT), ("foreign_keys_switch", "PUT", "/db/foreign-keys", None, "schema"),
     ("foreign_keys_check", "GET", "/db/foreign-keys/check", None, "select"), ("catalog_switch", "DELETE", "/db/concurrent", None, "schema"),
+    ("catalog_switch", "PUT", "/db/transactions", {"transactions": "deferred"}, "schema"),
     ("catalog_switch", "DELETE", "/db/read-only", None, "all"), ("restore", "POST", "/db/restore", None, "past load"), ("usage", "GET", "/usage", None, ANYBODY),
     ("branch", "POST", "/db/branches", None, "branch"), ("branch", "POST", "/db/branches?as_of=-1s", None, "past branch"),
     ("branch_list", "GET", "/db/branches", None, "branch"), ("branch_changes", "GET", f"/db/branches/{ID}/changes", None, "branch"),

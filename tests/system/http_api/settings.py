@@ -2,6 +2,7 @@
 """The settings of a database: how they are chosen and switched, and that forks, restarts, snapshots and backups keep them."""
 
 import argparse
+import json
 import gzip
 import os
 import signal
@@ -20,9 +21,17 @@ from replication import snapshots
 from replication.upgrade import RELEASED, build_released
 
 Settings = dict[str, Any]
-INITIAL: Settings = {"foreign_keys": True, "size_limit": 0, "history": True, "changes": False, "concurrent": False, "read_only": False}
-CHANGED: Settings = {"foreign_keys": False, "size_limit": 50 << 20, "history": False, "changes": True, "concurrent": True, "read_only": True}
-OF_DEFAULT: Settings = {**CHANGED, "foreign_keys": True, "size_limit": 0}  # it begins without foreign keys, and has no limit
+
+
+def mode(name: str) -> Settings:
+    return {"transactions": name, "concurrent": name == "concurrent"}
+
+
+INITIAL: Settings = {"foreign_keys": True, "size_limit": 0, "history": True, "changes": False, "read_only": False,
+                     **mode("deferred")}
+CHANGED: Settings = {"foreign_keys": False, "size_limit": 50 << 20, "history": False, "changes": True, "read_only": True,
+                     **mode("concurrent")}
+OF_DEFAULT: Settings = {**CHANGED, "foreign_keys": True, "size_limit": 0, **mode("immediate")}  # it begins without foreign keys, and has no limit
 
 
 def settings_of(node: Any, name: str) -> Settings:
@@ -35,12 +44,14 @@ def configure(node: Any, name: str, settings: Settings) -> None:
     for key, value in settings.items():
         if isinstance(value, bool):
             Base(node, name).json("PUT" if value else "DELETE", "/db/" + key.replace("_", "-"))
+        elif isinstance(value, str):
+            Base(node, name).json("PUT", "/db/" + key, {key: value})
         elif value:
             Base(node, name).json("PUT", "/" + key.replace("_", "-"), {key: value})
 
 
 def populate(node: Any) -> dict[str, Settings]:
-    """Between them, the databases have both values of every setting."""
+    """Between them, the databases have every value of every setting."""
     wanted = {"default": OF_DEFAULT, "shop": CHANGED, "plain": INITIAL}
     Base(node).fill()
     for name, settings in wanted.items():
@@ -61,6 +72,10 @@ def rqctl(c: cases.Case, node: Any, *words: str, tools: str = "") -> tuple[int, 
     return done.returncode, done.stdout + done.stderr
 
 
+def listed_mode(entry: dict[str, Any]) -> Settings:
+    return {key: entry.get(key, initial) for key, initial in mode("deferred").items()}
+
+
 def forks_drops_and_restarts_keep_them(c: cases.Case) -> None:
     node = started(c)
     root, shop = Base(node), made(node, "shop")
@@ -77,10 +92,10 @@ def forks_drops_and_restarts_keep_them(c: cases.Case) -> None:
     root.json("POST", "/databases/shop/undrop")
     forked = {**CHANGED, "changes": False, "read_only": False}
     wanted = {"default": OF_DEFAULT, "shop": CHANGED, "plain": INITIAL, "copy": forked, "past": {**forked, "history": True},
-              "second": {**OF_DEFAULT, "changes": False, "read_only": False}, "other": {**forked, "concurrent": False, "size_limit": 0}}
+              "second": {**OF_DEFAULT, "changes": False, "read_only": False}, "other": {**forked, **mode("deferred"), "size_limit": 0}}
     check_all(c, node, wanted, "after forks and an undrop")
-    listed = {d["name"]: d.get("concurrent", False) for d in root.json("GET", "/databases")["databases"]}
-    c.check(listed == {name: s["concurrent"] for name, s in wanted.items()}, f"the list: {listed}")
+    listed = {d["name"]: listed_mode(d) for d in root.json("GET", "/databases")["databases"]}
+    c.check(listed == {name: mode(s["transactions"]) for name, s in wanted.items()}, f"the list: {listed}")
     for service in ("rq-gateway", "rq-store"):
         old = node.find(service)
         signal_all(old, signal.SIGKILL)
@@ -110,19 +125,45 @@ def a_switch_applies_before_its_response(c: cases.Case) -> None:
         c.check(root.json("GET", "/databases/shop").get("concurrent", False) is on, "a retry does nothing")
 
 
+def the_transaction_mode_is_one_choice(c: cases.Case) -> None:
+    """From each mode, by each way to change it: on the database itself, and on a fork."""
+    node = started(c)
+    root, modes = Base(node), ("deferred", "immediate", "concurrent")
+    shop = made(node, "shop")
+    for before in modes:
+        changes = [({"transactions": after}, after) for after in modes]
+        changes += [({"concurrent": True}, "concurrent"), ({"concurrent": False}, before.replace("concurrent", "deferred")), ({}, before)]
+        for number, (change, after) in enumerate(changes):
+            configure(node, "shop", {"transactions": before})
+            fork = root.ask("POST", f"/databases/shop/fork/{before}{number}", change)
+            configure(node, "shop", change)
+            found = [listed_mode(d) for d in (json.loads(fork.body), root.json("GET", "/databases/shop"), settings_of(node, "shop"))]
+            c.check(found == [mode(after)] * 3, f"{before}, then {change}: {found}")
+    for body in (None, {}, "immediate", {"transactions": "fast"}, {"transactions": True}, {"transactions": "immediate", "x": 1}):
+        response = shop.ask("PUT", "/db/transactions", body)
+        c.check(response.status == 400 and b"deferred, immediate or concurrent" in response.body, f"{body}: {response.body}")
+    for body in ({"transactions": "fast"}, {"transactions": "immediate", "concurrent": True}, {"concurrent": False, "transactions": "concurrent"}):
+        c.check(root.ask("PUT", "/databases/wrong", body).status == 400, f"a creation with {body}")
+
+
 def rqctl_chooses_and_switches_them(c: cases.Case) -> None:
     node = started(c)
     c.check("settings" not in rqctl(c, node, "database", "list")[1], "the list has no column while all switches are off")
     for words in ("create shop --concurrent --no-foreign-keys --size-limit 50MiB", "create plain", "fork plain fast --concurrent",
-                  "concurrent default on", "fork shop slow", "concurrent slow off"):
+                  "concurrent default on", "fork shop slow", "concurrent slow off", "create calm --transactions immediate",
+                  "fork shop queued --transactions immediate", "fork calm eager", "transactions eager deferred"):
         code, said = rqctl(c, node, "database", *words.split())
         c.check(code == 0, f"{words}: {said}")
     c.check(settings_of(node, "shop") == {**CHANGED, "history": True, "changes": False, "read_only": False}, "the options of create")
     c.check(settings_of(node, "plain") == INITIAL, "no options")
     lines = rqctl(c, node, "database", "list")[1].splitlines()
     c.check([line.strip("|│ ").split()[0] for line in lines if "concurrent" in line] == ["default", "shop", "fast"], f"the list: {lines}")
+    c.check([line.strip("|│ ").split()[0] for line in lines if "immediate" in line] == ["calm", "queued"], f"the list: {lines}")
     c.check("on in the database default: concurrent." in rqctl(c, node, "status")[1], "rqctl status")
     for words, status, text in (("concurrent shop yes", 2, "takes on or off"), ("concurrent none on", 1, 'no database "none"'),
+                                ("transactions shop on", 2, "takes deferred, immediate or concurrent, not on"),
+                                ("create x --transactions fast", 2, "takes deferred, immediate or concurrent, not fast"),
+                                ("create x --transactions immediate --concurrent", 2, "two transaction modes"),
                                 ("list --concurrent", 2, "--concurrent applies only to database create and database fork"),
                                 ("fork shop x --no-foreign-keys", 2, "--no-foreign-keys applies only to database create")):
         code, said = rqctl(c, node, "database", *words.split())
@@ -214,6 +255,9 @@ def version_0_5_refuses_the_switch_and_shares_archives(c: cases.Case) -> None:
                                ("DELETE", "/databases/shop", {"with_owner": True})):
         response = Base(new).ask(method, path, body)
         c.check(refusal(response) == (409, "UPGRADE_PENDING") and b"feature level 7" in response.body, f"{path}: {response.body}")
+    for path in ("/databases/calm", "/db/transactions"):
+        response = Base(new).ask("PUT", path, {"transactions": "immediate"})
+        c.check(refusal(response) == (409, "UPGRADE_PENDING") and b"feature level 8" in response.body, f"{path}: {response.body}")
     for method, path in (("GET", "/usage"), ("POST", "/databases/shop/db/restore?as_of=-1s"), ("GET", "/changes?once")):
         c.check((found := refusal(Base(new).ask(method, path)))[1] == "UPGRADE_PENDING", f"{path}: {found}")
     c.check({"cause": "upgrade"} in Base(new).json("GET", "/status?key=store.erasure")["delays"], "a purge would not erase the log")
@@ -230,9 +274,9 @@ def version_0_5_refuses_the_switch_and_shares_archives(c: cases.Case) -> None:
     c.check(code == 0 and settings_of(source, "blog")["concurrent"], f"it leaves the switch as it is: {said}")
 
 
-TESTS = [forks_drops_and_restarts_keep_them, a_switch_applies_before_its_response, rqctl_chooses_and_switches_them,
-         a_snapshot_keeps_them, an_archive_keeps_them, a_full_backup_keeps_them, a_backup_of_a_lone_database_keeps_its_switch,
-         a_continuous_backup_keeps_them]
+TESTS = [forks_drops_and_restarts_keep_them, a_switch_applies_before_its_response, the_transaction_mode_is_one_choice,
+         rqctl_chooses_and_switches_them, a_snapshot_keeps_them, an_archive_keeps_them, a_full_backup_keeps_them,
+         a_backup_of_a_lone_database_keeps_its_switch, a_continuous_backup_keeps_them]
 
 if __name__ == "__main__":
     parser = cases.arguments(__doc__)

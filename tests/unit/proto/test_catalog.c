@@ -411,6 +411,33 @@ static void test_switches(void **state) {
         assert_int_equal(c.switches_hash, 0);
 }
 
+static transaction_mode mode_of(const database_catalog *c, uint64_t number) {
+        const database_settings settings = catalog_settings(c, number);
+        return settings_transaction_mode(&settings);
+}
+
+static void test_transaction_modes_exclude_each_other(void **state) {
+        RQ_CLEANUP(catalog_done) database_catalog c = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
+        const uint32_t concurrent = setting_bit(DB_SETTING_CONCURRENT), immediate = setting_bit(DB_SETTING_IMMEDIATE);
+        (void) state;
+        level = CATALOG_RULES_0_6;
+        expect(NONE, CREATE, "shop", .on = concurrent);
+        expect(NONE, SET_SWITCHES, "shop", .on = immediate); /* as an older member applies it */
+        assert_int_equal(mode_of(&c, 1), TRANSACTIONS_CONCURRENT);
+
+        level = setting_table[DB_SETTING_IMMEDIATE].level;
+        expect(NONE, SET_SWITCHES, "shop", .on = immediate);
+        expect(NONE, SET_SWITCHES, "default", .on = immediate);
+        expect(NONE, SET_SWITCHES, "default", .on = concurrent);
+        expect(NONE, SET_SWITCHES, "default", .off = concurrent);
+        reload(&c);
+        assert_int_equal(mode_of(&c, 1), TRANSACTIONS_IMMEDIATE);
+        assert_int_equal(mode_of(&c, DEFAULT_DATABASE), TRANSACTIONS_DEFERRED);
+        assert_int_equal(catalog_encode(&c, &bytes), RQ_OK);
+        assert_true(rq_bytes_equal(rq_buf_bytes(&bytes), golden("catalog-immediate-v1.bin")));
+}
+
 static void test_purges_and_read_only_are_stored(void **state) {
         RQ_CLEANUP(catalog_done) database_catalog c = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf bytes = {0};
@@ -488,6 +515,7 @@ int main(void) {
                 with_rules_0_5(test_receipts_are_bounded),
                 with_rules_0_5(test_a_name_that_changes_hands),
                 with_rules_0_5(test_switches),
+                with_rules_0_5(test_transaction_modes_exclude_each_other),
                 with_rules_0_5(test_index_gaps_are_stored),
                 cmocka_unit_test(test_a_jump_defers_expiry),
                 cmocka_unit_test(test_a_reset_keeps_the_order_and_the_periods_of_drops),

@@ -28,6 +28,7 @@ enum {
         OF_0_4    = OF_FAILED | 1 << DB_SETTING_FOREIGN_KEYS,
         OF_0_5    = OF_0_4 | 1 << DB_SETTING_CHANGES | 1 << DB_SETTING_HISTORY,
         OF_0_6    = OF_0_5 | 1 << DB_SETTING_CONCURRENT,
+        OF_0_7    = OF_0_6 | 1 << DB_SETTING_READ_ONLY | 1 << DB_SETTING_IMMEDIATE,
 };
 
 static const archive_database of_0_4[COUNT] = {
@@ -45,12 +46,17 @@ static const archive_database of_0_6[COUNT] = {
         { .name = "shop", SETTINGS(OF_0_6, false, UINT64_MAX, false, true, true), .is_namespace = true },
         { .name = "b-2", SETTINGS(OF_FAILED, false, 0), .error = "it is \"damaged\"" },
 };
+static const archive_database of_0_7[COUNT] = {
+        { .name = "default", SETTINGS(OF_0_7, true, 0, true, false, false, false, true) },
+        { .name = "shop", SETTINGS(OF_0_7, false, UINT64_MAX, false, true, true, true, false), .is_namespace = true },
+        { .name = "b-2", SETTINGS(OF_FAILED, false, 0), .error = "it is \"damaged\"" },
+};
 
 static rq_buf make_archive(void) {
         rq_buf out = {0};
         archive_database all[COUNT];
         for (size_t i = 0; i < COUNT; i++) {
-                all[i] = of_0_6[i];
+                all[i] = of_0_7[i];
                 all[i].bytes = strlen(contents[i]);
                 all[i].checksum = rq_crc32c(0, contents[i], strlen(contents[i]));
                 assert_int_equal(archive_begin_member(&all[i], &out), RQ_OK);
@@ -91,7 +97,8 @@ static void test_the_golden_samples_stay_readable(void **state) {
         const bool writes = getenv("RQ_WRITE_GOLDEN") != NULL;
         RQ_CLEANUP(rq_closep) int v1 = open(RQ_GOLDEN_DIR "/archive.v1.tar", O_CLOEXEC | O_RDONLY);
         RQ_CLEANUP(rq_closep) int v2 = open(RQ_GOLDEN_DIR "/archive.v2.tar", O_CLOEXEC | O_RDONLY);
-        RQ_CLEANUP(rq_closep) int newest = open(RQ_GOLDEN_DIR "/archive-concurrent.v2.tar",
+        RQ_CLEANUP(rq_closep) int concurrent = open(RQ_GOLDEN_DIR "/archive-concurrent.v2.tar", O_CLOEXEC | O_RDONLY);
+        RQ_CLEANUP(rq_closep) int newest = open(RQ_GOLDEN_DIR "/archive-transactions.v2.tar",
                                                 O_CLOEXEC | (writes ? O_RDWR | O_CREAT : O_RDONLY), 0644);
         (void) state;
         if (writes)
@@ -99,7 +106,8 @@ static void test_the_golden_samples_stay_readable(void **state) {
         for (int verifies = 0; verifies < 2; verifies++) {
                 check_archive(v1, verifies, of_0_4);
                 check_archive(v2, verifies, of_0_5);
-                check_archive(newest, verifies, of_0_6);
+                check_archive(concurrent, verifies, of_0_6);
+                check_archive(newest, verifies, of_0_7);
         }
 }
 
@@ -108,7 +116,7 @@ static void test_every_truncation_is_refused(void **state) {
         RQ_CLEANUP(rq_closep) int fd = memfd_create("archive", MFD_CLOEXEC);
         (void) state;
         assert_int_equal(rq_write_whole_at(fd, rq_buf_bytes(&made), 0), RQ_OK);
-        check_archive(fd, true, of_0_6);
+        check_archive(fd, true, of_0_7);
         for (off_t size = (off_t) made.size - 1; size >= 0; size--) {
                 RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
                 archive a = {0};
