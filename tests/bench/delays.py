@@ -17,19 +17,19 @@ import statistics
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
 from bench import BenchError
 from cluster_nodes import Refused, ask, execute, led, query
-from delays_workloads import CASES, INVARIANTS, ROUTES, THINK_US, WORKLOADS, Workload, schema
+from delays_workloads import CASES, INVARIANTS, ROUTES, WORKLOADS, Workload, schema
 from postgres import Postgres, PostgresError, programs
 from rqnode import HOST, HttpFailure, Node, NodeError, exit_on_sigterm, free_port
 from rqproxy import Proxy
 
-BASE, NODES = "/databases/shop", 3
+NODES = 3
 # Offsets from --port. A server's relay listens DELAYED above the server's own port.
 HTTP, RAFT, PRIMARY, PROXY, DELAYED, PORTS = 0, 3, 6, 7, 8, 15
 
@@ -68,7 +68,7 @@ class Bench:
         return "%s:%d" % (HOST, self.port(offset + DELAYED))
 
     def script(self, workload: Workload) -> str:
-        return workload.script.replace("THINK_US", ", ".join(str(us * self.args.slow_motion) for us in THINK_US))
+        return re.sub(r"(\d+)_US", lambda us: str(int(us[1]) * self.args.slow_motion), workload.script)
 
     def start(self, node: Node) -> Node:
         self.stack.callback(node.kill_tree)
@@ -84,13 +84,22 @@ class Ours:
         self.nodes = [bench.start(self.new_node(i)) for i in range(NODES)]
         for node in self.nodes:
             node.wait_ready()
-        leader = led(self.nodes)
-        created = ask(leader, "PUT", BASE, {"concurrent": True} if bench.args.concurrent else None)
-        if created.status != 201:
-            raise BenchError("PUT %s: %r" % (BASE, created.body))
-        execute(leader, *schema("INTEGER PRIMARY KEY AUTOINCREMENT", "WITHOUT ROWID"), base=BASE)
+        self.databases = 0
         urls = ["http://" + bench.delayed_address(HTTP + i) for i in range(NODES)]
         bench.start(Proxy(bench.args.rqd, urls, bench.directory, port=bench.port(PROXY))).wait_ready()
+
+    @property
+    def base(self) -> str:
+        return "/databases/shop%d" % self.databases
+
+    def use_new_database(self) -> None:
+        """The leader remembers a database's conflicts and inserts, which must not affect the next case."""
+        self.databases += 1
+        leader = led(self.nodes)
+        created = ask(leader, "PUT", self.base, {"concurrent": True} if self.bench.args.concurrent else None)
+        if created.status != 201:
+            raise BenchError("PUT %s: %r" % (self.base, created.body))
+        execute(leader, *schema("INTEGER PRIMARY KEY AUTOINCREMENT", "WITHOUT ROWID"), base=self.base)
 
     def new_node(self, i: int) -> Node:
         bench = self.bench
@@ -109,23 +118,20 @@ class Ours:
         return [self.bench.port(HTTP + DELAYED + i) for i in chosen]
 
     def row(self, sql: str) -> tuple[int, ...]:
-        return query(self.nodes[0], sql, base=BASE)[0]
+        return query(self.nodes[0], sql, base=self.base)[0]
 
-    def count(self, workload: Workload) -> int:
-        return self.row("SELECT count(*) FROM " + workload.table)[0] if workload.table else 0
+    def fallbacks(self) -> int:
+        metrics = ask(led(self.nodes), "GET", "/metrics").body.decode()
+        return sum(map(int, re.findall(r"^rq_concurrent_fallbacks_total\S* (\d+)", metrics, re.M)))
 
     def measure(self, workload: Workload, clients: int, route: str) -> Result:
         bench, script = self.bench, self.bench.directory / "script.sql"
         text = bench.script(workload)
         script.write_text(text.replace("BEGIN;", "BEGIN IMMEDIATE;") if workload.immediate else text, encoding="ascii")
-        before, ports = self.count(workload), self.ports(route)
-        result = with_cpu_share(lambda: json.loads(run(bench.directory / "hrana_load", "http", script, clients,
-                                                       bench.warm_up_s, bench.args.seconds, HOST, BASE, *ports)))
-        added, invariants = self.count(workload) - before, self.row(INVARIANTS)
-        if (workload.table and added != workload.rows * result["committed"]) or any(invariants):
-            raise BenchError("%d runs of the script added %d rows, and these sums should be zero: %s"
-                             % (result["committed"], added, invariants))
-        return result
+        before, ports = self.fallbacks(), self.ports(route)
+        result = checked(self.row, workload, lambda: json.loads(run(
+            bench.directory / "hrana_load", "http", script, clients, bench.warm_up_s, bench.args.seconds, HOST, self.base, *ports)))
+        return {**result, "fallbacks": self.fallbacks() - before}
 
 
 class Theirs:
@@ -143,10 +149,25 @@ class Theirs:
         if self.server.sql("SELECT sync_state FROM pg_stat_replication").strip() != "quorum":
             raise BenchError("PostgreSQL's standby is not synchronous")
 
+    def row(self, sql: str) -> tuple[int, ...]:
+        return tuple(map(int, self.server.sql(sql).split("|")))
+
     def measure(self, workload: Workload, clients: int) -> Result:
         bench = self.bench
-        return with_cpu_share(lambda: {"rate": self.server.rate(bench.script(workload), clients, bench.args.seconds,
-                                                                min(clients, 4), tries=100, warm_up=bench.warm_up_s)})
+        return checked(self.row, workload, lambda: self.server.load(bench.script(workload), clients, bench.warm_up_s,
+                                                                    bench.args.seconds, threads=min(clients, 4)))
+
+
+def checked(row: Callable[[str], tuple[int, ...]], workload: Workload, load: Callable[[], Result]) -> Result:
+    """Runs the load, and compares the database with its commits."""
+    def count() -> int:
+        return row("SELECT count(*) FROM " + workload.table)[0] if workload.table else 0
+    before, result = count(), with_cpu_share(load)
+    added, invariants = count() - before, row(INVARIANTS)
+    if (workload.table and added != workload.rows * result["committed"]) or any(invariants):
+        raise BenchError("%d runs of the script added %d rows, and these values should be zero: %s"
+                         % (result["committed"], added, invariants))
+    return result
 
 
 def with_cpu_share(load: Callable[[], Result]) -> Result:
@@ -158,22 +179,33 @@ def with_cpu_share(load: Callable[[], Result]) -> Result:
     return {**result, "cpu": 100 - 100 * (idle - idle_before) / (total - total_before)}
 
 
+def summary(rounds: Sequence[Result], slow_motion: int) -> dict[str, float]:
+    def total(key: str) -> int:
+        return sum(one.get(key, 0) for one in rounds)
+    median = sorted(rounds, key=lambda one: one["rate"])[len(rounds) // 2]
+    return {"rate": median["rate"] * slow_motion, "cpu": median["cpu"],
+            "conflict_percent": 100 * total("conflicts") / max(1, total("conflicts") + total("measured")),
+            "fallback_percent": 100 * total("fallbacks") / max(1, total("attempts")),
+            "most_attempts": max(one["most_attempts"] for one in rounds)}
+
+
 def compare(ours: Ours, theirs: Theirs, case: str, args: argparse.Namespace) -> dict[str, float]:
     """Prints a line, and returns its figures."""
     name, clients, route = case.split(":")
+    ours.use_new_database()
     pairs = [(ours.measure(WORKLOADS[name], int(clients), route), theirs.measure(WORKLOADS[name], int(clients)))
              for _ in range(args.rounds)]
-    rq, postgres = (sorted(results, key=lambda result: result["rate"])[args.rounds // 2] for results in zip(*pairs))
+    rq, postgres = (summary(rounds, args.slow_motion) for rounds in zip(*pairs))
     ratios = [a["rate"] / b["rate"] for a, b in pairs]
-    conflicts, commits = (sum(a[key] for a, _ in pairs) for key in ("conflicts", "measured"))
-    requests = " ".join("%.2f" % (ms / args.slow_motion) for ms in rq["requests_ms"])
-    found = {"rq": rq["rate"] * args.slow_motion, "postgres": postgres["rate"] * args.slow_motion, "cpu": rq["cpu"],
-             "ratio": statistics.median(ratios), "conflict_percent": 100 * conflicts / max(1, conflicts + commits)}
-    print("%-27s rq %5.0f/s   PostgreSQL %5.0f/s   ratio %.2f (%.2f to %.2f)   conflicts %4.1f%%   "
-          "CPU %3.0f%%, %3.0f%%%s"
-          % (case, found["rq"], found["postgres"], found["ratio"], min(ratios), max(ratios), found["conflict_percent"],
-             rq["cpu"], postgres["cpu"], "   rq's requests, ms: " + requests if args.verbose else ""), flush=True)
-    return found
+    requests = " ".join("%.2f" % (ms / args.slow_motion) for ms in pairs[-1][0]["requests_ms"])
+    print("%-27s rq %5.0f/s   PostgreSQL %5.0f/s   ratio %.2f (%.2f to %.2f)   conflicts %4.1f%%, %4.1f%%   "
+          "most attempts %d, %d   fallbacks %3.0f%%   CPU %3.0f%%, %3.0f%%%s"
+          % (case, rq["rate"], postgres["rate"], statistics.median(ratios), min(ratios), max(ratios),
+             rq["conflict_percent"], postgres["conflict_percent"], rq["most_attempts"], postgres["most_attempts"],
+             rq["fallback_percent"], rq["cpu"], postgres["cpu"], "   rq's requests, ms: " + requests if args.verbose else ""),
+          flush=True)
+    return {"rq": rq.pop("rate"), "postgres": postgres["rate"], "ratio": statistics.median(ratios), **rq,
+            "postgres_conflict_percent": postgres["conflict_percent"], "postgres_most_attempts": postgres["most_attempts"]}
 
 
 def arguments(words: list[str] | None = None) -> argparse.Namespace:

@@ -18,11 +18,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 SLOW_MOTION = 20
 CONFLICT_PERCENT_MAX = 5
 LOCK, CONCURRENT, SLOW = "write lock", "concurrent", "slow motion"
-RUNS = {
-    LOCK: ["--seconds", "2"],
-    CONCURRENT: ["--concurrent", "--seconds", "2"],
-    SLOW: ["--concurrent", "--seconds", "2", "--slow-motion", str(SLOW_MOTION)],
-}
+SHOP_LOCK, SHOP_CONCURRENT = "shop: write lock, read committed", "shop: concurrent, serializable"
 Results = dict[str, dict[str, Any]]  # by run, then by case
 
 
@@ -44,16 +40,35 @@ CASES = {
     "transfer:16:spread": Case("transfer, clients at all nodes"),
     "order-hot:16:leader": Case("order, only ten products"),
 }
+SHOPS = {
+    "shop:12:leader": "200 products",
+    "shop-slow:12:leader": "200 products, 30 ms per line",
+    "shop-large:12:leader": "5,000 products",
+    "shop-large-slow:12:leader": "5,000 products, 30 ms per line",
+}
+# The arguments of delays.py, by part and run. A shop has one long round, because it can alternate between concurrent
+# transactions and the lock for seconds at a time.
+PARTS = {
+    "rates": {
+        LOCK: ["--seconds", "2", "--cases", *CASES],
+        CONCURRENT: ["--concurrent", "--seconds", "2", "--cases", *CASES],
+        SLOW: ["--concurrent", "--seconds", "2", "--slow-motion", str(SLOW_MOTION),
+               "--cases", *(name for name, case in CASES.items() if case.slow_target)],
+    },
+    "shop": {
+        SHOP_LOCK: ["--rounds", "1", "--seconds", "6", "--cases", *SHOPS],
+        SHOP_CONCURRENT: ["--concurrent", "--serializable", "--rounds", "1", "--seconds", "12", "--cases", *SHOPS],
+    },
+}
 
 
-def measure(rqd: str, run: str) -> dict[str, Any]:
-    args = delays.arguments([rqd, *RUNS[run]])
+def measure(rqd: str, run: str, flags: list[str]) -> dict[str, Any]:
+    args = delays.arguments([rqd, *flags])
     print(run, flush=True)
     with contextlib.ExitStack() as stack:
         bench = delays.Bench(args, stack)
         ours, theirs = delays.Ours(bench), delays.Theirs(bench)
-        found = {case: delays.compare(ours, theirs, case, args) for case in CASES
-                 if run != SLOW or CASES[case].slow_target}
+        found = {case: delays.compare(ours, theirs, case, args) for case in args.cases}
     return {case: {key: float("%.4g" % value) for key, value in one.items()} for case, one in found.items()}
 
 
@@ -86,8 +101,26 @@ def targets(results: Results) -> str:
                   for name, case in CASES.items() for real in [results[CONCURRENT][name]]])
 
 
+def shop(results: Results) -> str:
+    def rows(title: str, lock: dict[str, float], concurrent: dict[str, float]) -> list[list[str]]:
+        def row(server: str, one: dict[str, float], fallbacks: str = "–") -> list[str]:
+            is_ours = server.startswith("rq")
+            per_second, prefix = (one["rq"], "") if is_ours else (one["postgres"], "postgres_")
+            return [server, "%s (%.2f)" % (number(per_second), ratio({"ratio": per_second / concurrent["postgres"]})),
+                    "%.0f" % one[prefix + "conflict_percent"], fallbacks, "%d" % one[prefix + "most_attempts"]]
+        return [[title, *row("rq: write lock", lock)],
+                ["", *row("rq: concurrent", concurrent, "%.0f" % concurrent["fallback_percent"])],
+                ["", *row("PostgreSQL: `SERIALIZABLE`", concurrent)],
+                ["", *row("PostgreSQL: `READ COMMITTED`", lock)]]
+
+    return table(["shop", "server", "checkouts per second (ratio to `SERIALIZABLE`)", "attempts that conflict, %",
+                  "attempts that fall back to the lock, %", "most attempts of one checkout"],
+                 [row for name, title in SHOPS.items()
+                  for row in rows(title, results[SHOP_LOCK][name], results[SHOP_CONCURRENT][name])])
+
+
 BLOCKS: dict[str, Callable[[Results], str]] = {
-    "headline": lambda results: rates(results, only_readme=True), "rates": rates, "targets": targets,
+    "headline": lambda results: rates(results, only_readme=True), "rates": rates, "targets": targets, "shop": shop,
 }
 
 
@@ -107,11 +140,13 @@ def main() -> int:
     parser.add_argument("--rqd", default=str(HERE.parent.parent / "build-package/bin/rqd"))
     parser.add_argument("--results", type=pathlib.Path, default=HERE / "delays.json", help="the raw results")
     parser.add_argument("--render", action="store_true", help="measure nothing, and write the pages from the results")
+    parser.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS), help="the others keep their results")
     args = parser.parse_args()
-    if not args.render:
-        results = {run: measure(args.rqd, run) for run in RUNS}
+    results = json.loads(args.results.read_text(encoding="ascii")) if args.results.exists() else {}
+    for part in [] if args.render else args.parts:
+        results |= {run: measure(args.rqd, run, flags) for run, flags in PARTS[part].items()}
         args.results.write_text(json.dumps(results, indent=1) + "\n", encoding="ascii")
-    write(json.loads(args.results.read_text(encoding="ascii")))
+    write(results)
     return 0
 
 

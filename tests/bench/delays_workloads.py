@@ -3,7 +3,8 @@
 from typing import NamedTuple
 
 ACCOUNTS, TELLERS, BRANCHES, PRODUCTS = 100000, 100, 10, 10000
-THINK_US = 200, 800  # the range of an ORM's time between two statements
+SHOP_PRODUCTS, SHOP_LINES = 5000, 4
+THINK = "\\set think random(200_US, 800_US)\n"  # an ORM's time between two statements; slow motion scales each N_US
 
 
 def schema(generated_key: str, without_rowid: str) -> list[str]:
@@ -20,6 +21,10 @@ def schema(generated_key: str, without_rowid: str) -> list[str]:
             "CREATE TABLE products(id INTEGER PRIMARY KEY, price INTEGER, stock BIGINT)",
             "CREATE TABLE orders(id %s, customer INTEGER)" % generated_key,
             "CREATE TABLE lines(id %s, order_id BIGINT, product INTEGER)" % generated_key,
+            "CREATE TABLE shop_products(id INTEGER PRIMARY KEY, price INTEGER, stock BIGINT)",
+            "CREATE TABLE shop_orders(id %s, line_count INTEGER)" % generated_key,
+            "CREATE TABLE shop_lines(id %s, order_id BIGINT, product INTEGER)" % generated_key,
+            fill("shop_products", SHOP_PRODUCTS, "100, 0"),
             fill("branches", BRANCHES, balance), fill("tellers", TELLERS, balance),
             fill("accounts", ACCOUNTS, balance), fill("products", PRODUCTS, "100, 0")]
 
@@ -29,7 +34,11 @@ INVARIANTS = """SELECT
     (SELECT sum(abalance) FROM accounts) - (SELECT coalesce(sum(delta), 0) FROM history),
     (SELECT sum(bbalance) FROM branches) - (SELECT coalesce(sum(delta), 0) FROM history),
     (SELECT sum(stock) FROM products) + (SELECT count(*) FROM orders),
-    (SELECT count(*) FROM lines JOIN orders ON orders.id = order_id) - 2 * (SELECT count(*) FROM orders)"""
+    (SELECT count(*) FROM lines JOIN orders ON orders.id = order_id) - 2 * (SELECT count(*) FROM orders),
+    (SELECT count(*) FROM shop_products LEFT JOIN (SELECT product, count(*) AS n FROM shop_lines GROUP BY product) AS sold
+        ON product = id WHERE stock + coalesce(n, 0) <> 0),
+    (SELECT count(*) FROM shop_orders LEFT JOIN (SELECT order_id, count(*) AS n FROM shop_lines GROUP BY order_id) AS found
+        ON order_id = id WHERE line_count <> coalesce(n, 0))"""
 
 INSERT = "INSERT INTO transfers(a, b) VALUES(:a, :b);\n"
 TWO_ACCOUNTS = "\\set a random(1, %d)\n\\set b random(1, %d)\n" % (ACCOUNTS, ACCOUNTS)
@@ -40,9 +49,8 @@ UPDATE accounts SET abalance = abalance - 1 WHERE aid = :a;
 UPDATE accounts SET abalance = abalance + 1 WHERE aid = :b;
 %sCOMMIT;
 """
-ORDER = """\\set p random(1, %d)
+ORDER = THINK + """\\set p random(1, %d)
 \\set q random(1, %d)
-\\set think random(THINK_US)
 BEGIN;
 SELECT id, price, stock FROM products WHERE id = :p;
 \\sleep :think us
@@ -73,6 +81,33 @@ UPDATE products SET price = :price WHERE id = :p;
 COMMIT;
 """ % PRODUCTS
 SECOND_LINE = ";\n\\sleep :think us\nINSERT INTO lines(order_id, product) VALUES(:id, :q);"
+CHECKOUT = THINK + """\\set lines random(1, {most})
+\\set shift random(1, {most})
+\\set pause random({pause_us}_US, {pause_us}_US)
+BEGIN;
+INSERT INTO shop_orders(line_count) VALUES(:lines) RETURNING id \\gset
+\\sleep :think us
+{lines}COMMIT;
+"""
+CHECKOUT_LINE = """\\set p{i} random({low}, {high})
+\\if (:shift + {i}) % {most} < :lines
+SELECT id, price, stock FROM shop_products WHERE id = :p{i};
+\\sleep :think us
+\\sleep :pause us
+UPDATE shop_products SET stock = stock - 1 WHERE id = :p{i};
+\\sleep :think us
+INSERT INTO shop_lines(order_id, product) VALUES(:id, :p{i});
+\\sleep :think us
+\\endif
+"""
+
+
+def checkout(products: int, pause_us: int) -> str:
+    """Each line takes its product from another quarter of the ids, in ascending order, so that PostgreSQL never
+    deadlocks. :shift chooses the quarters, which makes all products equally popular."""
+    size = products // SHOP_LINES
+    lines = (CHECKOUT_LINE.format(i=i, low=i * size + 1, high=(i + 1) * size, most=SHOP_LINES) for i in range(SHOP_LINES))
+    return CHECKOUT.format(most=SHOP_LINES, pause_us=pause_us, lines="".join(lines))
 
 
 class Workload(NamedTuple):
@@ -94,6 +129,10 @@ WORKLOADS = {
     "order-by-row": Workload(ORDER.replace(", (:id, :q);", SECOND_LINE), "orders"),
     "order-hot": Workload(ORDER.replace("p random(1, %d)" % PRODUCTS, "p random(1, 10)"), "orders", immediate=True),
     "tpcb": Workload(TPCB, "history"),
+    "shop": Workload(checkout(200, 0), "shop_orders", immediate=True),
+    "shop-slow": Workload(checkout(200, 30000), "shop_orders", immediate=True),
+    "shop-large": Workload(checkout(SHOP_PRODUCTS, 0), "shop_orders", immediate=True),
+    "shop-large-slow": Workload(checkout(SHOP_PRODUCTS, 30000), "shop_orders", immediate=True),
 }
 ROUTES = "leader", "follower", "spread", "proxy"
 

@@ -4,8 +4,9 @@
  *
  *   hrana_load http|websocket SCRIPT CLIENTS WARM_UP_SECONDS SECONDS HOST BASE_PATH PORT...
  *
- * A line of the script is "\set NAME random(LOW, HIGH)", "\sleep :NAME us", or one statement with :NAME. "\gset" after
- * a statement stores the first value of its result in :id. Only the script's first statement may be BEGIN.
+ * A line of the script is "\set NAME random(LOW, HIGH)", "\sleep :NAME us", "\if CONDITION", "\endif", or one statement
+ * with :NAME. "\gset" after a statement stores the first value of its result in :id. Only the script's first statement
+ * may be BEGIN. Conditions don't nest. They have the operators +, % and <, and are evaluated from left to right.
  * Prints a line of JSON. Any error but a conflict ends it with exit code 1. */
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -19,17 +20,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { LINES_MAX = 32, NAME_BYTES = 32, TEXT_BYTES = 8192, CLIENTS_MAX = 1024, PATIENCE_S = 60 };
+enum { LINES_MAX = 64, NAME_BYTES = 32, TEXT_BYTES = 8192, CLIENTS_MAX = 1024, PATIENCE_S = 60 };
 
 typedef struct variable { char name[NAME_BYTES]; int64_t low, high; } variable;
 
 typedef struct step {
         char *sql;             /* NULL: a pause */
         size_t pause_variable;
+        const char *condition; /* NULL: it always runs */
         bool sets_id, commits;
 } step;
 
@@ -56,7 +59,7 @@ typedef struct client {
         int64_t values[LINES_MAX];
         text baton; /* as JSON; empty: there is no stream */
         samples of_script, of_steps[LINES_MAX];
-        size_t committed; /* also outside the measured period */
+        size_t committed, attempts, most_attempts; /* also outside the measured period */
         size_t conflicts;
 } client;
 
@@ -261,6 +264,36 @@ static void open_websocket(client *c) {
         }
 }
 
+static size_t variable_index(const load *l, const char *name) {
+        for (size_t i = 0; i < l->variable_count; i++)
+                if (strcmp(l->variables[i].name, name) == 0)
+                        return i;
+        errx(1, "the script has no variable %s", name);
+}
+
+static bool holds(const client *c, const char *condition) {
+        char operand[NAME_BYTES], operator = '+';
+        int64_t result = 0;
+        for (const char *at = condition; operator != '\0'; operator = *at++) {
+                int size;
+                if (sscanf(at + strspn(at, " ("), "%31[:a-z0-9]%n", operand, &size) != 1)
+                        errx(1, "cannot evaluate %s", condition);
+                const int64_t value = operand[0] == ':' ? c->values[variable_index(c->load, operand + 1)]
+                                                        : strtoll(operand, NULL, 10);
+                if (operator == '+')
+                        result += value;
+                else if (operator == '%' && value != 0)
+                        result %= value;
+                else if (operator == '<')
+                        result = result < value;
+                else
+                        errx(1, "cannot evaluate %s", condition);
+                at += strspn(at, " (") + (size_t) size;
+                at += strspn(at, " )");
+        }
+        return result != 0;
+}
+
 /* False: the commit has conflicted. */
 static bool attempt(client *c) {
         static const char value_key[] = "\"value\":\"";
@@ -270,6 +303,8 @@ static bool attempt(client *c) {
                 const char *sql = l->steps[first].sql;
                 last = first + (sql != NULL && strncmp(sql, "BEGIN", 5) == 0 && l->steps[first + 1].sql != NULL);
                 const step *s = &l->steps[last];
+                if (s->condition != NULL && !holds(c, s->condition))
+                        continue;
                 if (sql == NULL) {
                         (void) usleep((useconds_t) c->values[s->pause_variable]);
                         continue;
@@ -300,8 +335,11 @@ static void *run_client(void *arg) {
                         c->values[i] = v->low + (int64_t) (drawn % (uint64_t) (v->high - v->low + 1));
                 }
                 bool done;
-                while (!(done = attempt(c)) && now_us() < l->until_us)
+                size_t attempts = 1;
+                for (; !(done = attempt(c)) && now_us() < l->until_us; attempts++)
                         c->conflicts += is_measured(l, now_us());
+                c->attempts += attempts;
+                c->most_attempts = MAX(c->most_attempts, attempts);
                 if (!done)
                         break;
                 c->committed++;
@@ -334,22 +372,25 @@ static bool read_variable(const char *line, variable *v) {
         return v->low <= v->high;
 }
 
-static step read_step(const load *l, const char *line) {
-        char name[NAME_BYTES];
-        if (sscanf(line, "\\sleep :%31s us", name) == 1) {
-                for (size_t i = 0; i < l->variable_count; i++)
-                        if (strcmp(l->variables[i].name, name) == 0)
-                                return (step) { .pause_variable = i };
-                errx(1, "the script has no variable %s", name);
-        }
-        char *sql = strndup(line, strcspn(line, ";\\\n"));
-        if (sql == NULL)
+static char *copy_until(const char *line, const char *delimiters) {
+        char *copy = strndup(line, strcspn(line, delimiters));
+        if (copy == NULL)
                 errx(1, "out of memory");
-        return (step) { .sql = sql, .sets_id = strstr(line, "\\gset") != NULL, .commits = strcmp(sql, "COMMIT") == 0 };
+        return copy;
+}
+
+static step read_step(const load *l, const char *line, const char *condition) {
+        char name[NAME_BYTES];
+        if (sscanf(line, "\\sleep :%31s us", name) == 1)
+                return (step) { .pause_variable = variable_index(l, name), .condition = condition };
+        char *sql = copy_until(line, ";\\\n");
+        return (step) { .sql = sql, .condition = condition, .sets_id = strstr(line, "\\gset") != NULL,
+                        .commits = strcmp(sql, "COMMIT") == 0 };
 }
 
 static void read_script(load *l, const char *path) {
         char line[TEXT_BYTES];
+        const char *condition = NULL;
         FILE *f = fopen(path, "r");
         if (f == NULL)
                 err(1, "%s", path);
@@ -359,8 +400,12 @@ static void read_script(load *l, const char *path) {
                         errx(1, "%s has too many lines", path);
                 if (read_variable(line, &l->variables[l->variable_count]))
                         l->variable_count++;
+                else if (strncmp(line, "\\if ", 4) == 0)
+                        condition = copy_until(line + 4, "\n");
+                else if (strcmp(line, "\\endif\n") == 0)
+                        condition = NULL;
                 else
-                        l->steps[l->step_count++] = read_step(l, line);
+                        l->steps[l->step_count++] = read_step(l, line, condition);
         }
         (void) fclose(f);
         if (l->step_count == 0)
@@ -389,6 +434,8 @@ static void report(const load *l, const client *clients, size_t count) {
         static client all;
         for (const client *c = clients; c < clients + count; c++) {
                 all.committed += c->committed;
+                all.attempts += c->attempts;
+                all.most_attempts = MAX(all.most_attempts, c->most_attempts);
                 all.conflicts += c->conflicts;
                 merge(&all.of_script, &c->of_script);
                 for (size_t i = 0; i < l->step_count; i++)
@@ -397,8 +444,9 @@ static void report(const load *l, const client *clients, size_t count) {
         if (all.committed == 0)
                 errx(1, "no transaction has committed");
         const double rate = (double) all.of_script.count * 1e6 / (double) (l->until_us - l->from_us);
-        (void) printf("{\"rate\":%.1f,\"committed\":%zu,\"measured\":%zu,\"conflicts\":%zu,\"median_ms\":%.3f,"
-                      "\"p99_ms\":%.3f,\"requests_ms\":[", rate, all.committed, all.of_script.count, all.conflicts,
+        (void) printf("{\"rate\":%.1f,\"committed\":%zu,\"measured\":%zu,\"conflicts\":%zu,\"attempts\":%zu,"
+                      "\"most_attempts\":%zu,\"median_ms\":%.3f,\"p99_ms\":%.3f,\"requests_ms\":[",
+                      rate, all.committed, all.of_script.count, all.conflicts, all.attempts, all.most_attempts,
                       percentile_ms(&all.of_script, 50), percentile_ms(&all.of_script, 99));
         for (size_t i = 0, printed = 0; i < l->step_count; i++)
                 if (all.of_steps[i].count > 0)

@@ -8,6 +8,7 @@ import shutil
 import statistics
 import subprocess
 import sys
+from typing import NamedTuple
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../system"))
@@ -18,6 +19,13 @@ FEW_CLIENTS = 4     # more take noticeable time to start their backends, so thei
 
 class PostgresError(Exception):
     pass
+
+
+class Run(NamedTuple):
+    """A line of pgbench's log."""
+    took_s: float | None  # None: it has not committed
+    end_s: float
+    retries: int
 
 
 def programs():
@@ -80,15 +88,35 @@ class Postgres:
     def sql(self, text):
         return self.call("psql", *self.where(), "-qAt", "-v", "ON_ERROR_STOP=1", "-c", text)
 
-    def rate(self, script, clients, seconds, threads=1, tries=1, warm_up=None):
-        """How often a second pgbench runs the script, whose statements it prepares once, as drivers do. tries: after a deadlock.
-        warm_up: seconds that do not count."""
+    def pgbench(self, script, clients, seconds, threads, *flags):
+        """Prepares the script's statements once, as drivers do."""
         path = os.path.join(self.data, "script.sql")
         with open(path, "w", encoding="ascii") as f:
             f.write(script)
-        warm_up = int(clients > FEW_CLIENTS) if warm_up is None else warm_up
-        out = self.run("pgbench", "-n", "-M", "prepared", "-f", path, "-c", str(clients), "-j", str(threads), "-T", str(seconds + warm_up), "-P", "1",
-                       *(["--max-tries=%d" % tries] if tries > 1 else []), *self.where())
+        return self.run("pgbench", "-n", "-M", "prepared", "-f", path, "-c", str(clients), "-j", str(threads), "-T", str(seconds), *flags, *self.where())
+
+    def load(self, script, clients, warm_up, seconds, threads):
+        """Like hrana_load.c, and with its fields: a serialization failure or a deadlock is retried at once, with the same values, until the time is up."""
+        prefix = os.path.join(self.data, "transactions")
+        self.pgbench(script, clients, warm_up + seconds, threads, "--max-tries=0", "--log", "--log-prefix", prefix)
+        runs = []
+        for path in glob.glob(prefix + ".*"):
+            with open(path, encoding="ascii") as f:
+                runs += [Run(int(took_us) / 1e6 if took_us.isdigit() else None, int(end_s) + int(end_us) / 1e6, int(retries))
+                         for _, _, took_us, _, end_s, end_us, retries in map(str.split, f)]
+            os.remove(path)
+        committed = [run for run in runs if run.took_s is not None]
+        if not committed:
+            raise PostgresError("pgbench completed no transaction")
+        start = min(run.end_s - run.took_s for run in committed) + warm_up
+        measured = [run for run in committed if start <= run.end_s < start + seconds]
+        return {"rate": len(measured) / seconds, "committed": len(committed), "measured": len(measured),
+                "conflicts": sum(run.retries for run in measured), "most_attempts": 1 + max(run.retries for run in runs)}
+
+    def rate(self, script, clients, seconds, threads=1, tries=1):
+        """How often a second pgbench runs the script. tries: after a deadlock."""
+        warm_up = int(clients > FEW_CLIENTS)
+        out = self.pgbench(script, clients, seconds + warm_up, threads, "-P", "1", *(["--max-tries=%d" % tries] if tries > 1 else []))
         warm = re.findall(r"progress: .* s, ([\d.]+) tps", out.stderr)[warm_up:] if warm_up else []
         rates = warm or re.findall(r"tps = ([\d.]+)", out.stdout)
         if not rates:
