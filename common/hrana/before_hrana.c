@@ -65,7 +65,8 @@ static void take_parameters(taker *t, const json_node *params, hrana_statement *
         s->arguments = taker_room(t, params->count, sizeof *s->arguments);
         for (const json_node *param = params->first; param != NULL && taker_is_good(t); param = param->next) {
                 hrana_argument *a = &s->arguments[s->argument_count++];
-                a->name = params->type == JSON_IS_OBJECT ? taker_bare_name(param->name) : (rq_bytes) {0};
+                if (params->type == JSON_IS_OBJECT && parameter_name_bare(param->name).size > 0)
+                        a->name = param->name;
                 take_value(t, param, &a->value);
         }
 }

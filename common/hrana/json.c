@@ -118,10 +118,10 @@ static void take_statement(taker *t, const json_node *node, hrana_statement *s) 
         for (const json_node *arg = next; arg != NULL && taker_is_good(t); arg = arg->next) {
                 const json_node *name = json_tree_member(arg, "name");
                 hrana_argument *a = &s->arguments[s->argument_count++];
-                if (name == NULL || name->type != JSON_IS_STRING || taker_bare_name(name->text).size == 0)
+                if (name == NULL || name->type != JSON_IS_STRING || parameter_name_bare(name->text).size == 0)
                         taker_refuse(t, "an element of \"named_args\" needs its name");
                 else
-                        a->name = taker_bare_name(take_text(t, name));
+                        a->name = take_text(t, name);
                 take_value(t, json_tree_member(arg, "value"), &a->value);
         }
 }

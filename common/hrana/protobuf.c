@@ -104,12 +104,12 @@ static void take_named(taker *t, rq_bytes message, hrana_argument *a) {
         bool any = false;
         for (size_t at = 0; next_field(t, message, &at, &f);) {
                 if (f.number == 1)
-                        a->name = taker_bare_name(take_text(t, &f));
+                        a->name = take_text(t, &f);
                 else if (f.number == 2)
                         take_value(t, take_message(t, &f), &a->value);
                 any |= f.number == 2;
         }
-        if (a->name.size == 0 || !any)
+        if (parameter_name_bare(a->name).size == 0 || !any)
                 taker_refuse(t, "an element of \"named_args\" needs its name and value");
 }
 

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
+#include "base/parameter_name.h"
 #include "base/sql_value.h"
 
 /* SQL itself, or that which the client stored under an id. */
@@ -17,7 +18,7 @@ typedef struct hrana_sql {
 } hrana_sql;
 
 typedef struct hrana_argument {
-        rq_bytes name;           /* without its prefix; empty: by position */
+        rq_bytes name;           /* as the client sent it (base/parameter_name.h); empty: by position */
         value value;
 } hrana_argument;
 

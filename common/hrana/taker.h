@@ -32,10 +32,4 @@ static inline void *taker_room(taker *t, uint32_t count, size_t size) {
         return p;
 }
 
-/* SQLite's names begin with one of these; a client may leave it out. */
-static inline rq_bytes taker_bare_name(rq_bytes name) {
-        const bool prefixed = name.size > 0 && memchr(":@$?", name.data[0], 4) != NULL;
-        return prefixed ? rq_bytes_of(name.data + 1, name.size - 1) : name;
-}
-
 #endif

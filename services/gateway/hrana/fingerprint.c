@@ -8,7 +8,7 @@ static rq_err add_statement(fingerprint *f, const hrana_statement *s, rq_buf *sc
         rq_err r = RQ_OK;
         scratch->size = 0;
         for (uint32_t i = 0; i < s->argument_count && r >= 0; i++)
-                r = statement_put_parameter(scratch, s->arguments[i].name, &s->arguments[i].value);
+                r = statement_put_parameter(scratch, parameter_name_bare(s->arguments[i].name), &s->arguments[i].value);
         fingerprint_add_field(f, s->sql.text);
         fingerprint_add_field(f, rq_buf_bytes(scratch));
         return r;

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/idempotency.h"
+#include "feature_levels.h"
 #include "hrana/look_ahead.h"
 #include "hrana/lost_transaction.h"
 #include "hrana/results.h"
@@ -187,8 +188,24 @@ static uint32_t find_commit(hrana_run *run) {
 
 /* --- statements ------------------------------------------------------------------- */
 
+/* Whether the prefixes may matter, as for :a next to $a. Otherwise the names go without, as every version takes them. */
+static bool needs_prefixes(const hrana_statement *s) {
+        int first = -1;
+        for (uint32_t k = 0; k < s->argument_count; k++) {
+                const rq_bytes name = s->arguments[k].name, bare = parameter_name_bare(name);
+                if (name.size == 0)
+                        continue;
+                const int prefix = bare.size < name.size ? name.data[0] : 0;
+                if (!parameter_name_begins_with_letter(bare) || (first >= 0 && prefix != first))
+                        return true;
+                first = prefix;
+        }
+        return false;
+}
+
 static rq_err put_statement(hrana_run *run, uint32_t i) {
         const hrana_statement *s = statement_at(run, i);
+        const bool keeps_prefixes = run->work.client->gw->node.feature_level >= SQL_RULES_0_7 && needs_prefixes(s);
         rq_buf *statements = &run->work.statements;
         rq_bytes sql;
         size_t start;
@@ -196,8 +213,11 @@ static rq_err put_statement(hrana_run *run, uint32_t i) {
         rq_err r = statement_begin(statements, &start);
         if (r >= 0)
                 r = statement_put_sql(statements, sql);
-        for (uint32_t k = 0; k < s->argument_count && r >= 0; k++)
-                r = statement_put_parameter(statements, s->arguments[k].name, &s->arguments[k].value);
+        for (uint32_t k = 0; k < s->argument_count && r >= 0; k++) {
+                const hrana_argument *a = &s->arguments[k];
+                r = statement_put_parameter(statements, keeps_prefixes ? a->name : parameter_name_bare(a->name),
+                                            &a->value);
+        }
         return r < 0 ? r : statement_end(statements, start);
 }
 

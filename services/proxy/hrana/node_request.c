@@ -96,11 +96,10 @@ static void put_sql(writer *w, const hrana_sql *sql) {
         }
 }
 
-/* The parsers remove one prefix character from a name, so it gets one back: the rest may begin with another. */
 static void put_named(writer *w, const hrana_argument *argument) {
-        put(w, "{\"name\":\":");
-        put_characters(w, argument->name);
-        put(w, "\",\"value\":");
+        put(w, "{\"name\":");
+        put_string(w, argument->name);
+        put(w, ",\"value\":");
         put_value(w, &argument->value);
         put(w, "}");
 }

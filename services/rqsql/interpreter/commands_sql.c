@@ -1,5 +1,4 @@
 /* Commands about the statements that people run. */
-#include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <sys/wait.h>
@@ -7,12 +6,14 @@
 
 #include "base/cleanup.h"
 #include "base/time_text.h"
+#include "base/parameter_name.h"
 #include "execute/statement.h"
 #include "interpreter/commands.h"
 
 static void list_parameters(session *s) {
         for (const parameter *p = s->parameters; p != NULL; p = p->next)
-                (void) fprintf(s->out, ":%s %s\n", p->name, p->value);
+                (void) fprintf(s->out, "%s%s %s\n", p->name[0] == '?' || p->name[0] == '#' ? "" : ":",
+                               p->name, p->value);
 }
 
 void command_parameter(session *s, int count, char **words) {
@@ -26,10 +27,9 @@ void command_parameter(session *s, int count, char **words) {
                 if (!parameters_unset(&s->parameters, words[2]))
                         session_error(s, "there is no parameter %s", words[2]);
         } else if (count == 4 && strcasecmp(words[1], "set") == 0) {
-                const char *name = words[2] + (strchr(":@$", words[2][0]) != NULL && words[2][0] != '\0');
-                if (!isalpha((unsigned char) name[0]) && (unsigned char) name[0] < 0x80)
-                        session_error(s, "a parameter has a name here, which begins with a letter: "
-                                         ".param set :zip 10115, and :zip in place of ? in the statement");
+                if (parameter_name_bare(rq_bytes_text(words[2])).size == 0)
+                        session_error(s, "a parameter needs a name or a number: .param set :zip 10115, and :zip in "
+                                         "place of ? in the statement");
                 else if (parameters_set(&s->parameters, words[2], words[3]) < 0)
                         session_error(s, "out of memory");
         } else {

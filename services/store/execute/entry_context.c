@@ -141,6 +141,11 @@ void entry_follow_level(entry_context *c, uint32_t level) {
         statements_follow_level(c->statements, level);
 }
 
+uint32_t entry_binding_level(const entry_context *c) {
+        const bool is_held_back = c->level >= SQL_RULES_0_7 && statements_followed_level(c->statements) < SQL_RULES_0_7;
+        return is_held_back ? SQL_RULES_0_6 : c->level;
+}
+
 rq_err entry_set_level(entry_context *c, uint32_t level) {
         if (c->level == level)
                 return RQ_OK;

@@ -476,7 +476,7 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);
         if (last && !answer_digest_sources(r, st, cursor))
                 return RUN_FAILED;
-        const rq_err e = cursor != NULL ? parameters_bind(st->stmt, cursor, c->level, unbound)
+        const rq_err e = cursor != NULL ? parameters_bind(st->stmt, cursor, entry_binding_level(c), unbound)
                          : insert_values_bind(st->stmt, &c->row) == SQLITE_OK ? RQ_OK
                                                                               : RQ_ENOMEM;
         if (e < 0) {

@@ -4,10 +4,11 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/bytes.h"
+#include "base/parameter_name.h"
 #include "record.h"
 
 enum { VARIABLES_MAX = 32766 }; /* as sqlite/connection.c limits them */
+enum { LETTER_NAME_BYTES_MAX = 126 };
 
 static int bind_value(sqlite3_stmt *stmt, int index, const Rq__Value *value) {
         /* SQLITE_STATIC: the request's bytes outlive the run, and the release of the statement
@@ -29,74 +30,109 @@ static int bind_value(sqlite3_stmt *stmt, int index, const Rq__Value *value) {
         }
 }
 
-static bool begins_with_letter(rq_bytes name) {
-        uint8_t c = name.data[0];
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c >= 0x80;
-}
+/* The binding of one statement. */
+typedef struct binding {
+        sqlite3_stmt *stmt;
+        parameter_cursor *cursor;
+        size_t wanted, named;  /* its parameters, and how many of them have got a value by name */
+        uint8_t *is_named;     /* a bit for each */
+        rq_buf key;            /* for look_up() */
+        char *problem;
+        int rc;                /* the first failure */
+} binding;
 
-static void mark(uint8_t *bound, int index) { bound[index / 8] |= (uint8_t) (1u << index % 8); }
-static bool is_marked(const uint8_t *bound, int index) { return (bound[index / 8] & 1u << index % 8) != 0; }
-
-static int bind_named(sqlite3_stmt *stmt, rq_bytes name, const Rq__Value *value, uint8_t *bound,
-                      char problem[static PARAMETER_PROBLEM_BYTES]) {
-        char prefixed[PARAMETER_PROBLEM_BYTES / 2];
-        if (!begins_with_letter(name)) {
-                (void) snprintf(problem, PARAMETER_PROBLEM_BYTES, "name \"%.*s\" does not begin with a letter",
-                                (int) (name.size > 100 ? 100 : name.size), (const char *) name.data);
-                return SQLITE_OK;
-        }
-        if (name.size + 2 > sizeof prefixed || memchr(name.data, '\0', name.size) != NULL)
-                return SQLITE_OK; /* no statement has a parameter of this name, so it is ignored, as unknown ones are */
-        memcpy(prefixed + 1, name.data, name.size);
-        prefixed[name.size + 1] = '\0';
-        for (const char *prefix = ":@$"; *prefix != '\0'; prefix++) {
-                prefixed[0] = *prefix;
-                int index = sqlite3_bind_parameter_index(stmt, prefixed);
-                int rc = index > 0 ? bind_value(stmt, index, value) : SQLITE_OK;
-                if (rc != SQLITE_OK)
-                        return rc;
-                if (index > 0)
-                        mark(bound, index);
-        }
-        return SQLITE_OK;
-}
-
+static bool is_good(const binding *b) { return b->rc == SQLITE_OK && b->problem[0] == '\0'; }
+static bool is_named(const binding *b, int index) { return (b->is_named[index / 8] & 1u << index % 8) != 0; }
 static rq_bytes name_of(const Rq__Parameter *p) { return rq_bytes_of(p->name.data, p->name.len); }
 
-/* Binds the parameters with a name, which are for the whole text. */
-static int bind_names(sqlite3_stmt *stmt, const parameter_cursor *cursor, uint8_t *bound,
-                      char problem[static PARAMETER_PROBLEM_BYTES]) {
-        int rc = SQLITE_OK;
-        for (size_t i = 0; i < cursor->count && rc == SQLITE_OK && problem[0] == '\0'; i++)
-                if (cursor->parameters[i]->name.len > 0)
-                        rc = bind_named(stmt, name_of(cursor->parameters[i]), cursor->parameters[i]->value, bound,
-                                        problem);
-        return rc;
+/* The index of the parameter with this prefix and name; 0: there is none. */
+static int look_up(binding *b, rq_bytes prefix, rq_bytes name) {
+        b->key.size = 0;
+        if (rq_buf_append_bytes(&b->key, prefix) < 0 || rq_buf_append_bytes(&b->key, name) < 0 ||
+            rq_buf_append(&b->key, "", 1) < 0) {
+                b->rc = SQLITE_NOMEM;
+                return 0;
+        }
+        const char *key = (const char *) b->key.data;
+        return strlen(key) + 1 == b->key.size ? sqlite3_bind_parameter_index(b->stmt, key) : 0;
 }
 
-static void say_not_enough(size_t wanted, size_t got, char problem[static PARAMETER_PROBLEM_BYTES]) {
-        (void) snprintf(problem, PARAMETER_PROBLEM_BYTES, "not enough args to execute query: want %zu got %zu", wanted,
-                        got);
+static void bind_named(binding *b, int index, const Rq__Value *value) {
+        if (index == 0 || !is_good(b))
+                return;
+        b->rc = bind_value(b->stmt, index, value);
+        b->named += !is_named(b, index);
+        b->is_named[index / 8] |= (uint8_t) (1u << index % 8);
+}
+
+/* Below SQL_RULES_0_7, a value's name has no prefix, and a long one is ignored. */
+static void bind_letter_names(binding *b) {
+        for (size_t i = 0; i < b->cursor->count && is_good(b); i++) {
+                const Rq__Parameter *p = b->cursor->parameters[i];
+                const rq_bytes name = name_of(p);
+                if (name.size > 0 && !parameter_name_begins_with_letter(name))
+                        (void) snprintf(b->problem, PARAMETER_PROBLEM_BYTES,
+                                        "name \"%.*s\" does not begin with a letter",
+                                        (int) (name.size > 100 ? 100 : name.size), (const char *) name.data);
+                else if (name.size > 0 && name.size <= LETTER_NAME_BYTES_MAX)
+                        for (const char *prefix = ":@$"; *prefix != '\0'; prefix++)
+                                bind_named(b, look_up(b, rq_bytes_of(prefix, 1), name), p->value);
+        }
+}
+
+/* Returns whether the statement has that parameter. It keeps a value that it has. */
+static bool offer(binding *b, rq_bytes prefix, rq_bytes name, const Rq__Value *value) {
+        const int index = look_up(b, prefix, name);
+        if (!is_named(b, index))
+                bind_named(b, index, value);
+        return index != 0;
+}
+
+/* Next to $1, ?1 is a position, and may be meant for a value without a name. */
+static void offer_with_any_prefix(binding *b, rq_bytes name, const Rq__Value *value) {
+        bool is_found = false;
+        for (const char *prefix = ":@$#"; *prefix != '\0'; prefix++)
+                is_found |= offer(b, rq_bytes_of(prefix, 1), name, value);
+        if (!is_found)
+                (void) offer(b, rq_bytes_text("?"), name, value);
+}
+
+/* The parameter $a takes the value named "$a", or else "a", or else ":a" and the like. Of equals, the last counts. */
+static void bind_names(binding *b) {
+        enum { SAME_NAME, NO_PREFIX, OTHER_PREFIX, MATCH_COUNT };
+        for (int match = 0; match < MATCH_COUNT; match++) {
+                for (size_t i = b->cursor->count; i-- > 0 && b->named < b->wanted && is_good(b);) {
+                        const Rq__Parameter *p = b->cursor->parameters[i];
+                        const rq_bytes name = name_of(p), bare = parameter_name_bare(name);
+                        if (match == SAME_NAME && bare.size < name.size)
+                                (void) offer(b, (rq_bytes) {0}, name, p->value);
+                        else if (match == NO_PREFIX && name.size > 0)
+                                offer_with_any_prefix(b, name, p->value);
+                        else if (match == OTHER_PREFIX && bare.size < name.size)
+                                offer_with_any_prefix(b, bare, p->value);
+                }
+        }
+}
+
+static void say_not_enough(binding *b, size_t got) {
+        (void) snprintf(b->problem, PARAMETER_PROBLEM_BYTES, "not enough args to execute query: want %zu got %zu",
+                        b->wanted, got);
 }
 
 /* Binds by the rules of version 0.1: a name that is missing is NULL, if there are enough values. */
-static int bind_by_old_rules(sqlite3_stmt *stmt, parameter_cursor *cursor, size_t wanted, uint8_t *bound,
-                             char problem[static PARAMETER_PROBLEM_BYTES]) {
-        size_t got = cursor->count - cursor->at;
-        if (got < wanted) {
-                say_not_enough(wanted, got, problem);
-                return SQLITE_OK;
+static void bind_by_old_rules(binding *b) {
+        parameter_cursor *cursor = b->cursor;
+        if (cursor->count - cursor->at < b->wanted) {
+                say_not_enough(b, cursor->count - cursor->at);
+                return;
         }
-        int rc = SQLITE_OK;
-        for (size_t i = 0; i < wanted && rc == SQLITE_OK; i++) {
+        for (size_t i = 0; i < b->wanted && is_good(b); i++) {
                 const Rq__Parameter *p = cursor->parameters[cursor->at + i];
                 if (p->name.len == 0)
-                        rc = bind_value(stmt, (int) i + 1, p->value);
+                        b->rc = bind_value(b->stmt, (int) i + 1, p->value);
         }
-        if (rc == SQLITE_OK)
-                rc = bind_names(stmt, cursor, bound, problem);
-        cursor->at += wanted;
-        return rc;
+        bind_letter_names(b);
+        cursor->at += b->wanted;
 }
 
 /* The next parameter without a name; NULL: there is none left. */
@@ -106,37 +142,41 @@ static const Rq__Parameter *next_without_name(parameter_cursor *cursor) {
         return cursor->at < cursor->count ? cursor->parameters[cursor->at++] : NULL;
 }
 
-static int bind(sqlite3_stmt *stmt, parameter_cursor *cursor, size_t wanted, uint8_t *bound,
-                char problem[static PARAMETER_PROBLEM_BYTES]) {
-        const size_t got = cursor->count - cursor->at;
-        int rc = bind_names(stmt, cursor, bound, problem);
-        for (int i = 1; i <= (int) wanted && rc == SQLITE_OK && problem[0] == '\0'; i++) {
-                if (is_marked(bound, i))
+/* Gives the values without a name to the parameters that are left. */
+static void bind_positions(binding *b) {
+        const size_t got = b->cursor->count - b->cursor->at;
+        for (int i = 1; i <= (int) b->wanted && is_good(b); i++) {
+                if (is_named(b, i))
                         continue;
-                const Rq__Parameter *p = next_without_name(cursor);
-                const char *name = sqlite3_bind_parameter_name(stmt, i);
+                const Rq__Parameter *p = next_without_name(b->cursor);
+                const char *name = p == NULL ? sqlite3_bind_parameter_name(b->stmt, i) : NULL;
                 if (p != NULL)
-                        rc = bind_value(stmt, i, p->value);
+                        b->rc = bind_value(b->stmt, i, p->value);
                 else if (name != NULL && name[0] != '?')
-                        (void) snprintf(problem, PARAMETER_PROBLEM_BYTES, "the parameter %.200s has no value", name);
+                        (void) snprintf(b->problem, PARAMETER_PROBLEM_BYTES, "the parameter %.200s has no value", name);
                 else
-                        say_not_enough(wanted, got, problem);
+                        say_not_enough(b, got);
         }
-        return rc;
 }
 
 rq_err parameters_bind(sqlite3_stmt *stmt, parameter_cursor *cursor, uint32_t level,
                        char problem[static PARAMETER_PROBLEM_BYTES]) {
-        uint8_t bound[VARIABLES_MAX / 8 + 1];
-        size_t wanted = (size_t) sqlite3_bind_parameter_count(stmt);
-        rq_assert(wanted <= VARIABLES_MAX);
+        uint8_t bits[VARIABLES_MAX / 8 + 1];
+        binding b = { .stmt = stmt, .cursor = cursor, .wanted = (size_t) sqlite3_bind_parameter_count(stmt),
+                      .is_named = bits, .problem = problem };
+        rq_assert(b.wanted <= VARIABLES_MAX);
         problem[0] = '\0';
-        memset(bound, 0, wanted / 8 + 1);
-        int rc = level < SQL_RULES_0_2 ? bind_by_old_rules(stmt, cursor, wanted, bound, problem)
-                                     : bind(stmt, cursor, wanted, bound, problem);
-        if (rc == SQLITE_NOMEM)
+        memset(bits, 0, b.wanted / 8 + 1);
+        if (level < SQL_RULES_0_2) {
+                bind_by_old_rules(&b);
+        } else {
+                (level < SQL_RULES_0_7 ? bind_letter_names : bind_names)(&b);
+                bind_positions(&b);
+        }
+        rq_buf_done(&b.key);
+        if (b.rc == SQLITE_NOMEM)
                 return RQ_ENOMEM;
-        if (rc != SQLITE_OK && problem[0] == '\0')
-                (void) snprintf(problem, PARAMETER_PROBLEM_BYTES, "%s", sqlite3_errstr(rc));
+        if (b.rc != SQLITE_OK && problem[0] == '\0')
+                (void) snprintf(problem, PARAMETER_PROBLEM_BYTES, "%s", sqlite3_errstr(b.rc));
         return RQ_OK;
 }

@@ -202,8 +202,11 @@ def around_transactions(t, s):
         f.write("a\n77\n")
     code, out, err = s.run("BEGIN;\n.import tx.csv tx\nINSERT INTO tx VALUES(78);\nCOMMIT;\nSELECT count(*) AS n FROM tx WHERE a > 70;\n", "-m", "csv")
     t.check(code == 1 and out == "n\n0\n" and "stdin:2: Error: rows and files are loaded on their own" in err, "a load within a transaction: %d %r %r" % (code, out, err))
-    code, out, err = s.run(".param set 1 10115\nSELECT 1 AS a;\n", "-m", "csv")
-    t.check(code == 1 and out == "a\n1\n" and "begins with a letter" in err, "a parameter needs a name: %d %r %r" % (code, out, err))
+    code, out, err = s.run(".param set ? 10115\nSELECT 1 AS a;\n", "-m", "csv")
+    t.check(code == 1 and out == "a\n1\n" and "needs a name" in err, "a parameter needs a name: %d %r %r" % (code, out, err))
+    code, out, err = s.run(".param set $1 5\n.param set 2 6\n.param set :_a 7\nSELECT $2 AS a, $1 AS b, :_a AS c;\n.param clear\n"
+                           ".param set ?1 8\nSELECT ?1 AS d;\n.param list\n", "-m", "csv")
+    t.check((code, out) == (0, "a,b,c\n6,5,7\nd\n8\n?1 8\n"), "names that begin with no letter: %d %r %r" % (code, out, err))
     sql = ("CREATE TABLE pa(id INTEGER PRIMARY KEY);\nCREATE TABLE ch(p REFERENCES pa);\n.mode csv\nPRAGMA foreign_keys = on;\nPRAGMA foreign_keys;\nINSERT INTO ch VALUES(1);\nPRAGMA user_version = 5; VACUUM;\n"
            "BEGIN;\nINSERT INTO pa VALUES(2);\nINSERT INTO ch VALUES(3);\nCOMMIT;\nPRAGMA foreign_keys(0);\nINSERT INTO ch VALUES(4);\nSELECT p FROM ch;\nSELECT count(*) AS n FROM pa;\nDROP TABLE ch; DROP TABLE pa;\n")
     code, out, err = s.run(sql)
@@ -707,7 +710,7 @@ def repeated(t, s):
                               ("x'0041'", "blob", "x'0041'"), ("X''", "blob", "x''"), ("\"x'0041'\"", "blob", "x'0041'"), ("'a'' b'", "text", "a' b"), ("\"'a'' b'\"", "text", "a' b"), ("''", "text", "")):
         code, out, err = s.run(".param set :v %s\nSELECT typeof(:v) AS kind, :v AS v;\n" % text, "-m", "line")
         t.check(out == "kind = %s\n   v = %s\n" % (kind, shown), "a parameter written as %s: %d %r %r" % (text, code, out, err))
-    code, out, err = s.run(".param set 1\n.param set ?1 5\n.param unset x\n.watch\n.watch x\n")
+    code, out, err = s.run(".param set 1\n.param set ? 5\n.param unset x\n.watch\n.watch x\n")
     t.check(code == 1 and len(err.splitlines()) == 5 and out == "", "mistakes with them: %r" % err)
     code, out, err = s.run("SELECT 7 AS n;\n.watch 0.1 3\n", "-m", "ndjson")
     t.check(code == 0 and out == '{"n":7}\n' * 4, ".watch: %d %r %r" % (code, out, err))

@@ -46,8 +46,6 @@ REFUSALS = (
             lambda model, sql, args: model.switches_keys(words(sql)) and model.db.has_violation()),
     Refusal("Unavailable pragmas", r"PRAGMA \w+=\w+ is not available",
             lambda model, sql, args: words(sql).name in ALWAYS_OFF and words(sql).value != "OFF"),
-    Refusal("Parameter names", r'name "\w+" does not begin with a letter',
-            lambda model, sql, args: isinstance(args, dict) and not all(name[1].isalpha() for name in args)),
     *(Refusal("Values of one node", r"(function )?%s is not available in a write: its \w+ may differ between nodes" % name,
               lambda model, sql, args, name=name: name in sql) for name in LOCAL_NAMES),
     Refusal("Values of one node", r"attempt to write in a transaction that has used a value which may differ", writes_after_local_value),

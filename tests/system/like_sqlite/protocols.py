@@ -248,6 +248,12 @@ def route(call):
     return "/db/request"
 
 
+def named_values(call, args):
+    """Half of the calls leave out the prefixes, if the names differ without them."""
+    bare = {name[1:]: v for name, v in args.items()}
+    return bare if toss(call, 2) and len(bare) == len(args) and not bare.keys() & args.keys() else args
+
+
 class Http(Protocol):
     """With the parameter `session`."""
     token = ""
@@ -289,7 +295,7 @@ class Http(Protocol):
 
     def post(self, target, call):
         """(outcomes, the whole response)"""
-        body = [[sql_of(t), {name[1:]: v for name, v in t.args.items()}] if isinstance(t.args, dict) else [sql_of(t), *(t.args or ())] for t in call.texts]
+        body = [[sql_of(t), named_values(call, t.args)] if isinstance(t.args, dict) else [sql_of(t), *(t.args or ())] for t in call.texts]
         response = self.client.request("POST", self.base + target + "&transaction" * (call.form == "atomic"), json.dumps(body))
         if response.status != 200:
             return [Error(response.status, response.body.decode().strip())] + [None] * (len(body) - 1), {}

@@ -80,7 +80,8 @@ WITH_PARAMETERS = (
     "INSERT INTO users(name, age) VALUES({0}, {1})", "SELECT {0}, {1}", "SELECT typeof({1}), count(*) FROM users WHERE name = {0}",
     "UPDATE users SET name = {0} WHERE id = {1}", "WITH x(a, b) AS (VALUES({0}, {1})) INSERT INTO log(what) SELECT a FROM x UNION ALL SELECT b FROM x",
 )
-PARAMETER_STYLES = (("?", "?"), ("?", "?"), ("?1", "?2"), ("?2", "?1"), (":a", ":b"), ("@a", "@b"), ("$a", "$b"), (":a", "$b"), ("$1", "$2"), (":_a", ":_b"))
+PARAMETER_STYLES = (("?", "?"), ("?", "?"), ("?1", "?2"), ("?2", "?1"), (":a", ":b"), ("@a", "@b"), ("$a", "$b"), (":a", "$b"), ("$1", "$2"), (":_a", ":_b"),
+                    ("$2", "$1"), (":1", "@1"), (":a", "$a"), ("$_x", "$$_x"), ("@é", "#b"))
 
 
 def fill(rng, templates):

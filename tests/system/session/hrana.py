@@ -124,6 +124,19 @@ def values_and_errors(c):
         c.check(error.get("extended_code") == code, "the extended code of %s: %s" % (sql, error))
 
 
+def parameter_names(c):
+    """Every name that SQLite accepts, in reads, writes and transactions."""
+    s = Stream(ready(c))
+    s.send(execute("CREATE TABLE t(a, b)"))
+    for first, second, names in (("$2", "$1", None), (":1", "@1", None), ("?2", "?1", None), ("$_x", "$$_x", None), (":a", "$a", None), ("@é", "#b", None),
+                                 ("$2", "$1", ("2", "1")), ("?1", "?2", ("1", "2")), ("$a", "@_b", (":a", "_b")), (":" + "n" * 300, ":m", None)):
+        named = [{"name": name, "value": value(v)} for v, name in enumerate(names or (first, second))][::-1]
+        read, write = (execute(sql % (first, second), named_args=named) for sql in ("SELECT %s, %s", "INSERT INTO t VALUES(%s, %s)"))
+        said = s.send(read, write, execute("BEGIN"), read, write, execute("COMMIT"), execute("DELETE FROM t RETURNING *"))
+        row = [value(0), value(1)]
+        c.check([r.get("result", {}).get("rows") for r in said] == [[row], [], [], [row], [], [], [row, row]], "%s, %s: %s" % (first, second, said))
+
+
 def requests_of_a_stream(c):
     node = ready(c)
     s = Stream(node)
@@ -524,7 +537,7 @@ def large_bodies(c):
         Stream.encoding = Json
 
 
-OF_ANY_ENCODING = (values_and_errors, requests_of_a_stream, batches, descriptions, cursors, transactions, large_answers)
+OF_ANY_ENCODING = (values_and_errors, parameter_names, requests_of_a_stream, batches, descriptions, cursors, transactions, large_answers)
 
 if __name__ == "__main__":
     sys.exit(cases.main((*OF_ANY_ENCODING, version_one, before_hrana, bad_bodies, large_bodies, endless_answers, where_a_transaction_goes_on, transactions_that_cannot_begin, keys_that_nobody_enforces, settings, users_who_only_read, clients_that_leave), cases.Case, cases.arguments(__doc__).parse_args()))

@@ -105,7 +105,7 @@ static void statement_of_any_order(void **state) {
         assert_true(a[0].value.kind == VALUE_NULL && a[1].value.integer == INT64_MIN && a[2].value.kind == VALUE_REAL &&
                     a[2].value.real > 999);
         assert_true(a[3].value.bytes.size == 3 && memcmp(a[3].value.bytes.data, "a\0b", 3) == 0);
-        check_text(a[4].name, "b");
+        check_text(a[4].name, ":b");
         assert_true(a[4].value.kind == VALUE_BLOB && a[4].value.bytes.size == 2 && a[4].value.bytes.data[1] == 0xff);
         rq_arena_free(arena);
 }

@@ -58,7 +58,12 @@ static const char *answers(uint32_t level, const char *sql, const given values[G
 }
 
 #define assert_gives(expected, sql, ...)                                                                               \
-        assert_string_equal(answers(SQL_RULES_0_2, sql, (const given[GIVEN_MAX + 1]) { __VA_ARGS__ }), expected)
+        do {                                                                                                           \
+                assert_gives_at(SQL_RULES_0_2, expected, sql, __VA_ARGS__);                                            \
+                assert_gives_at(SQL_RULES_0_7, expected, sql, __VA_ARGS__);                                            \
+        } while (0)
+#define assert_gives_at(level, expected, sql, ...)                                                                     \
+        assert_string_equal(answers(level, sql, (const given[GIVEN_MAX + 1]) { __VA_ARGS__ }), expected)
 
 static void test_by_place_and_by_name(void **state) {
         (void) state;
@@ -78,7 +83,38 @@ static void test_what_is_missing_is_named(void **state) {
         assert_gives("the parameter @name has no value", "SELECT :seat, @name", { "seat", 4 });
         assert_gives("the parameter :name has no value", "SELECT :name", { NULL, 0 });
         assert_gives("not enough args to execute query: want 2 got 1", "SELECT ?, ?", { "", 4 });
-        assert_gives("name \"1a\" does not begin with a letter", "SELECT ?", { "1a", 4 });
+}
+
+#define TEN "abcdefghij"
+#define LONG_NAME TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN "1234567"
+
+static void test_every_name_of_sqlite(void **state) {
+        static const struct { const char *sql, *expected; given values[GIVEN_MAX + 1]; } cases[] = {
+                { "SELECT $2, $1", "2,1", { { "$1", 1 }, { "$2", 2 } } },
+                { "SELECT $2, :1, @1", "2,1,1", { { "1", 1 }, { "2", 2 } } },
+                { "SELECT ?2, ?1", "2,1", { { "?1", 1 }, { "2", 2 } } },
+                { "SELECT ?2, $1", "not enough args to execute query: want 3 got 2", { { ":1", 1 }, { ":2", 2 } } },
+                { "SELECT ?1, $2", "1,2", { { ":1", 1 }, { ":2", 2 } } }, /* as rq-proxy 0.6 renames them */
+                { "SELECT ?1, $1", "5,1", { { "", 5 }, { "$1", 1 } } },
+                { "SELECT $_x, #y, @é, $a::b(c)", "1,2,3,4", { { "_x", 1 }, { "y", 2 }, { "@é", 3 }, { "a::b(c)", 4 } } },
+                { "SELECT :a, $a, @a", "1,2,3", { { ":a", 1 }, { "$a", 2 }, { "a", 3 } } },
+                { "SELECT $a, $$a", "1,2", { { "$a", 1 }, { "$$a", 2 } } },
+                { "SELECT :a, :$a", "1,2", { { "a", 1 }, { "$a", 2 } } },
+                { "SELECT :" LONG_NAME, "1", { { LONG_NAME, 1 } } },
+                { "SELECT $1, $2", "the parameter $1 has no value", { { "$2", 2 }, { "$", 1 } } },
+        };
+        (void) state;
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+                assert_string_equal(answers(SQL_RULES_0_7, cases[i].sql, cases[i].values), cases[i].expected);
+        assert_gives("2,2", "SELECT :a, $a", { "a", 1 }, { "a", 2 });
+}
+
+static void test_names_of_version_0_6(void **state) {
+        (void) state;
+        assert_gives_at(SQL_RULES_0_6, "name \"1a\" does not begin with a letter", "SELECT ?", { "1a", 4 });
+        assert_gives_at(SQL_RULES_0_6, "name \":a\" does not begin with a letter", "SELECT :a", { ":a", 4 });
+        assert_gives_at(SQL_RULES_0_6, "the parameter #a has no value", "SELECT #a", { "a", 4 });
+        assert_gives_at(SQL_RULES_0_6, "2", "SELECT :" LONG_NAME, { LONG_NAME, 1 }, { "", 2 });
 }
 
 /* A log that version 0.1 wrote. */
@@ -94,6 +130,8 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_by_place_and_by_name),
                 cmocka_unit_test(test_what_is_missing_is_named),
+                cmocka_unit_test(test_every_name_of_sqlite),
+                cmocka_unit_test(test_names_of_version_0_6),
                 cmocka_unit_test(test_an_old_entry_comes_to_the_same),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -37,7 +37,10 @@ export function statementJson(sql, names, typed) {
     names.forEach((name, i) => (places[Number(name.slice(1)) - 1] = values[i]));
     return `[${[JSON.stringify(sql), ...places].join(",")}]`;
   }
-  return `[${JSON.stringify(sql)},{${names.map((name, i) => `${JSON.stringify(name.slice(1))}:${values[i]}`).join(",")}}]`;
+  // Nodes before version 0.7 take no prefixes, so a name has one only where it matters: :a and $a are two parameters.
+  const bare = names.map((name) => name.slice(1));
+  const keys = bare.map((name, i) => (/^[A-Za-z\u0080-\uffff]|^$/.test(name) && bare.indexOf(name) === bare.lastIndexOf(name) ? name : names[i]));
+  return `[${JSON.stringify(sql)},{${keys.map((key, i) => `${JSON.stringify(key)}:${values[i]}`).join(",")}}]`;
 }
 
 /** The row of fields under the editor. */
