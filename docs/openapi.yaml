@@ -91,7 +91,7 @@ tags:
 
       To learn the outcome of a commit, send `COMMIT` again: it fails if the transaction was rolled back. Or send `ROLLBACK`, which fails if the transaction committed. `BEGIN` starts a new transaction without checking the outcome.
 
-      If a response is lost, check the outcome the same way, with the last `baton` (Hrana's stream token) that you received.
+      If a response is lost, check the outcome the same way, with the last `baton` (Hrana's stream token) that you received. Without a baton, there is nothing to check: `ROLLBACK` always succeeds as the first statement of a new stream.
 
       **An [idempotency key](http-api.md#idempotency-keys)** covers one `/pipeline` or `/cursor` request, and never matches a key used on another path. A retry keeps the stream's pragmas, but not SQL that earlier requests stored.
 

@@ -6,19 +6,20 @@
 #include "base/hex.h"
 
 rq_err socket_relay_append(rq_buf *members, const socket_relay *relay) {
-        return rq_buf_printf(members, ",\"rq_socket\":{\"lost\":%" PRIu32 ",\"shares\":%s}", relay->lost,
-                             relay->shares ? "true" : "false");
+        return rq_buf_printf(members, ",\"rq_socket\":{\"lost\":%" PRIu32 ",\"shares\":%s%s}", relay->lost,
+                             relay->shares ? "true" : "false", relay->is_new ? ",\"new\":true" : "");
 }
+
+static bool is_true(const json_node *node) { return node != NULL && node->type == JSON_IS_TRUE; }
 
 bool socket_relay_read(const json_node *body, socket_relay *ret_relay) {
         const json_node *member = json_tree_member(body, "rq_socket");
         if (member == NULL)
                 return false;
-        const json_node *shares = json_tree_member(member, "shares");
         int64_t lost = 0;
         (void) json_tree_integer(json_tree_member(member, "lost"), &lost);
-        *ret_relay = (socket_relay) { .lost = (uint32_t) lost,
-                                      .shares = shares != NULL && shares->type == JSON_IS_TRUE };
+        *ret_relay = (socket_relay) { .lost = (uint32_t) lost, .shares = is_true(json_tree_member(member, "shares")),
+                                      .is_new = is_true(json_tree_member(member, "new")) };
         return true;
 }
 

@@ -9,6 +9,9 @@
  * an Idempotency-Key and X-Rq-Attempt. */
 #define RELAYED_RESUME "rq_resume"
 
+/* The proxy has stored SQL for this stream, so the response needs a baton unless a request closes the stream. */
+#define RELAYED_HAS_TEXTS "rq_texts"
+
 /* The member "rq_socket": the request came over a WebSocket.
  *
  * A sequel is a setting or an open transaction that is meant for the next statement. If its stream ends first, a node
@@ -17,6 +20,7 @@
 typedef struct socket_relay {
         uint32_t lost; /* sequels of closed streams */
         bool shares;   /* at a session URL, closing this stream leaves its transaction to the session */
+        bool is_new;   /* the stream has run no statement. If it has a baton, that only names the database */
 } socket_relay;
 
 /* Appends a comma and the member. Errors: RQ_ENOMEM. */

@@ -38,6 +38,12 @@ static void supersede(exchange *ex, bool is_same) {
                 hrana_refuse(ex, 504, HRANA_SUPERSEDED_TEXT, "OUTCOME_UNKNOWN", ERROR_OUTCOME_UNKNOWN);
 }
 
+static bool opens_stream(const pipeline *p) {
+        const rq_bytes baton = p->in.body.baton;
+        return (p->in.form == FORM_PIPELINE || p->in.form == FORM_CURSOR) &&
+               (baton.size == 0 || (p->relay.is_new && !hrana_baton_has_transaction(baton)));
+}
+
 static void start(exchange *ex) {
         pipeline *p = pipeline_of(ex);
         named_refusal refusal;
@@ -50,6 +56,7 @@ static void start(exchange *ex) {
         }
         hrana_claim_take(&p->claim, &p->run.work, p->in.body.baton, supersede);
         if (ex->params.named.size == 0) {
+                p->run.is_new = opens_stream(p);
                 pipeline_start(ex);
                 return;
         }

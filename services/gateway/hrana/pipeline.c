@@ -41,6 +41,16 @@ static rq_err put_result(rq_buf *out, rq_bytes answer, const void *how) {
         return hrana_put_result(out, o->encoding, o->request.kind, o->failed, answer);
 }
 
+/* The npm package libsql describes a statement in a pipeline of its own before it runs it. After a ROLLBACK's
+ * description it gets no baton, so that the ROLLBACK still opens a stream (see start_step() in run.c). */
+static bool prepares_rollback(const pipeline *p) {
+        const rq_bytes sql = p->request.statement.sql.text;
+        rq_bytes name;
+        return p->request.kind == HRANA_DESCRIBE && p->run.is_new && p->in.body.baton.size == 0 && !p->is_of_socket &&
+               sql.size <= SCANNING_LOOP_BYTES_MAX && sql_move_of(sql, &name) == SQL_ROLLBACK &&
+               json_tree_member(p->in.body.root, RELAYED_HAS_TEXTS) == NULL;
+}
+
 static void on_result_put(void *arg, rq_err r) {
         exchange *ex = arg;
         pipeline *p = pipeline_of(ex);
@@ -48,6 +58,7 @@ static void on_result_put(void *arg, rq_err r) {
                 p->err = r;
         hrana_run_drop_answer(&p->run);
         p->closed |= p->request.kind == HRANA_CLOSE && !p->run.failed;
+        p->prepares_rollback = p->done_count++ == 0 && !p->run.failed && prepares_rollback(p);
         p->again = true;
         if (!p->inside)
                 go_on(ex);
@@ -72,6 +83,7 @@ static void go_on(exchange *ex) {
                         return;
                 }
                 if (!any) {
+                        p->closed |= p->prepares_rollback;
                         pipeline_answer(ex);
                         return;
                 }

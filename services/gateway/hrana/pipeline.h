@@ -27,6 +27,8 @@ typedef struct pipeline {
         rq_buf results;
         rq_buf base_url;         /* of a named database */
         rq_err err;              /* of putting results together */
+        uint32_t done_count;     /* of requests */
+        bool prepares_rollback;  /* the only one so far has described a ROLLBACK on a new stream */
         bool closed, inside;
         bool again;              /* a request is done, and the next has not started */
 } pipeline;

@@ -188,7 +188,7 @@ static uint32_t find_commit(hrana_run *run) {
 
 /* --- statements ------------------------------------------------------------------- */
 
-/* Whether the prefixes may matter, as for :a next to $a. Otherwise the names go without, as every version takes them. */
+/* Whether the prefixes may matter, as for :a next to $a. Otherwise they are left out, as older versions expect. */
 static bool needs_prefixes(const hrana_statement *s) {
         int first = -1;
         for (uint32_t k = 0; k < s->argument_count; k++) {
@@ -410,7 +410,11 @@ static void start_batch_transaction(hrana_run *run, rq_bytes begin) {
         step_done(run, NULL);
 }
 
+/* A ROLLBACK succeeds without a transaction as the first statement of a new stream: some drivers close the stream with
+ * a COMMIT, and their ORM stays in its transaction unless it can roll back after that has failed. Any later one must
+ * fail, because its success tells a client that nothing was committed. */
 static void start_step(hrana_run *run) {
+        const bool is_first = run->request->kind != HRANA_DESCRIBE && RQ_TAKE(run->is_new, false);
         rq_bytes sql;
         run->until = 0;
         if (!hrana_stream_sql(run->stream, &statement_at(run, run->step)->sql, &sql)) {
@@ -432,7 +436,7 @@ static void start_step(hrana_run *run) {
                 tally_statements(run->work.client, run->until > 0 ? run->until - run->step + 1 : 1);
         if (run->until > 0) {
                 start_batch_transaction(run, sql);
-        } else if (run->undone && move == SQL_ROLLBACK) {
+        } else if ((run->undone || is_first) && move == SQL_ROLLBACK) {
                 run->undone = false;
                 step_done(run, NULL);
         } else if (run->request->kind == HRANA_DESCRIBE) {

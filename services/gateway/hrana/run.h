@@ -32,6 +32,7 @@ struct hrana_run {
         bool is_retried;         /* the client retries transient failures, so the first one stops the run */
         rq_uuid lost;            /* this transaction was lost in a failover, and fails like one with a conflict */
         bool is_continued;       /* the stream has had a request before */
+        bool is_new;             /* it has no baton and no session, and has run no statement */
         bool as_entries;         /* the answer to a batch is what a cursor gives, a line each */
         bool failed;             /* the answer is an Error, else the response's "result", or nothing */
         unsigned refusal;        /* status of a call that wasn't made, or whose outcome is unknown; 0: none */

@@ -274,6 +274,7 @@ static void open_stream(hrana_socket *s, const hrana_request *request) {
         stream->id = request->stream;
         stream->stream.session.gw = s->ex->gw;
         hrana_run_init(&stream->run, &stream->stream, client, on_done);
+        stream->run.is_new = s->named == NULL;
         stream->run.work.share.socket = s->ex->conn;
         stream->run.work.share.cursor_bytes = &s->cursor_bytes;
         rq_list_append(&s->streams, &stream->node);

@@ -7,6 +7,7 @@
 #include "hrana/idle_transactions.h"
 #include "hrana/node_request.h"
 #include "hrana/node_response.h"
+#include "hrana/relayed.h"
 #include "hrana/results.h"
 #include "hrana/stream_call.h"
 #include "hrana/workspace.h"
@@ -367,7 +368,8 @@ static rq_err take_requests(pipeline *p, hrana_body *body) {
                 if (r >= 0 && any)
                         r = take_request(p, &request, problem);
         }
-        return r < 0 ? r : rq_buf_append_text(&c->members, "]");
+        const bool has_first_texts = p->position.baton[0] == '\0' && texts_of(p)->count > 0;
+        return r < 0 ? r : rq_buf_append_text(&c->members, has_first_texts ? "],\"" RELAYED_HAS_TEXTS "\":true" : "]");
 }
 
 static rq_err take_batch(pipeline *p, const hrana_body *body) {

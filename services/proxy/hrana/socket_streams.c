@@ -38,6 +38,7 @@ typedef struct socket_stream {
         uint32_t sequels;      /* that end with the stream, if it is closed now */
         uint32_t statement_requests;
         bool had_batch;
+        bool has_run;          /* a request that runs statements was sent */
         bool has_cursor;       /* once all waiting requests are done */
         int32_t cursor;
         bool has_entries;      /* a cursor is open now */
@@ -85,10 +86,10 @@ static void drop_entries(socket_stream *stream) {
 /* Appends the member that makes a node treat a body as part of a WebSocket. */
 static rq_err put_relay(const socket_stream *stream, rq_buf *members) {
         const char *baton = stream->position.baton;
-        const bool is_new = baton[0] != '\0' && stream->position.node == stream->socket->start.node &&
-                            strcmp(baton, stream->socket->start.baton) == 0;
-        const socket_relay relay = { .lost = stream->socket->lost_sequels,
-                                     .shares = is_new || (stream->statement_requests <= 1 && !stream->had_batch) };
+        const bool is_at_start = baton[0] != '\0' && stream->position.node == stream->socket->start.node &&
+                                 strcmp(baton, stream->socket->start.baton) == 0;
+        const socket_relay relay = { .lost = stream->socket->lost_sequels, .is_new = !stream->has_run,
+                                     .shares = is_at_start || (stream->statement_requests <= 1 && !stream->had_batch) };
         return socket_relay_append(members, &relay);
 }
 
@@ -194,6 +195,7 @@ static void send_first(socket_stream *stream) {
         stream->had_batch |= w->request.step_count > 0;
         release(stream->socket, w);
         rq_err r = put_relay(stream, &w->members);
+        stream->has_run |= kind != HRANA_GET_AUTOCOMMIT && kind != HRANA_DESCRIBE;
         if (r >= 0)
                 r = stream_call_start(&stream->call, &stream->position, kind == HRANA_OPEN_CURSOR, w->effect,
                                       &w->members);

@@ -15,10 +15,12 @@ FAILED_SCRIPT_HRANA = "Failed script, Hrana"
 FAILED_SCRIPT_HTTP = "Failed script, HTTP API"
 FAILED_STATEMENT = "Failed statement"
 STRAY_END = "End without a transaction"
+FIRST_ROLLBACK = "Rollback on a new stream"
 COUNTERS = "Side effects of schema changes"
 IGNORED_PRAGMAS = "Ignored pragmas"
 SCRIPT_WITH_PARAMETERS = "Script with parameters"
-MODELED = (SCRIPT_WITH_PARAMETERS, KEYS_IN_TRANSACTION, FAILED_SCRIPT_HRANA, FAILED_SCRIPT_HTTP, FAILED_STATEMENT, STRAY_END, COUNTERS, IGNORED_PRAGMAS)
+MODELED = (SCRIPT_WITH_PARAMETERS, KEYS_IN_TRANSACTION, FAILED_SCRIPT_HRANA, FAILED_SCRIPT_HTTP, FAILED_STATEMENT, STRAY_END, FIRST_ROLLBACK,
+           COUNTERS, IGNORED_PRAGMAS)
 
 IGNORED = ("temp_store", "synchronous", "busy_timeout", "cache_size", "journal_mode", "optimize")
 ALWAYS_OFF = ("case_sensitive_like", "writable_schema")

@@ -45,6 +45,7 @@ class Model:
         self.has_local_value = False    # that transaction has read a value of one node
         self.is_aborted = False     # a failed script has rolled it back
         self.has_commit_failed = False      # the last statement was the COMMIT of an aborted transaction
+        self.is_new_stream = False  # of Hrana, without a session URL, and it has run no text
 
     def close(self):
         self.db.close()
@@ -60,6 +61,10 @@ class Model:
 
     def text(self, text, actual, may_be_stray):
         """The outcome of the last statement, or the first error. may_be_stray: ending no transaction may succeed."""
+        is_first, self.is_new_stream = self.is_new_stream, False
+        if is_first and [words(sql).verb for sql in text.statements] == ["ROLLBACK"]:
+            self.used.add(d.FIRST_ROLLBACK)
+            return Result([], [])
         outcomes = []
         for i, sql in enumerate(text.statements):
             if not self.in_transaction():

@@ -45,6 +45,7 @@ def run_once(databases, protocol, session):
     epilogue = [*ending, Request("each", [*STATE, KEYS_ON, single("SELECT 1")])]
     difference, log = None, []
     with closing(Model(session.foreign_keys, protocol.is_hrana)) as model:
+        model.is_new_stream = protocol.is_hrana and not protocol.has_url
         with closing(protocol(databases.endpoint(session.proxy), base)) as connection:
             for call in protocol.calls([*session.requests, *epilogue]):
                 if difference := call_difference(connection, model, call, log):

@@ -60,7 +60,7 @@ def in_one_list(requests):
 
 class Protocol:
     """endpoint: see databases.py. base: the database's path."""
-    is_hrana = False
+    is_hrana = has_url = False
 
     def __init__(self, endpoint, base):
         self.client, self.base = endpoint.client, base
@@ -207,6 +207,8 @@ class WebSocket(Hrana):
 
 
 class SessionUrl:
+    has_url = True
+
     def __init__(self, endpoint, base):
         super().__init__(endpoint, base)
         self.base = json.loads(accepted(self.client.request("POST", base + "/session")))["path"].rstrip("/")

@@ -137,6 +137,41 @@ def parameter_names(c):
         c.check([r.get("result", {}).get("rows") for r in said] == [[row], [], [], [row], [], [], [row, row]], "%s, %s: %s" % (first, second, said))
 
 
+def rollback_without_transaction(c):
+    """It succeeds only as the first statement of a new stream, where TypeORM sends it after a failed COMMIT."""
+    node = ready(c)
+    Stream(node).send(execute("CREATE TABLE t(v)"))
+    rollback, write = execute("ROLLBACK"), [execute("BEGIN"), execute("INSERT INTO t VALUES(1)"), execute("COMMIT")]
+
+    def succeeds(*bodies, base=""):
+        s = Stream(node)
+        s.path = base + s.path
+        last = [s.send(*requests) for requests in bodies][-1][-1]
+        return "message" not in last and not any(last.get("result", {}).get("step_errors", ()))
+    for requests in ([rollback], [batch(("ROLLBACK TRANSACTION;", None))], [{"type": "sequence", "sql": "ROLLBACK"}],
+                     [{"type": "describe", "sql": "ROLLBACK"}, {"type": "get_autocommit"}, rollback]):
+        c.check(succeeds(requests), "it fails: %s" % requests)
+    describe, store = {"type": "describe", "sql": "ROLLBACK"}, {"type": "store_sql", "sql_id": 1, "sql": "ROLLBACK"}
+    c.check(succeeds([describe], [rollback]), "it fails as the npm package libsql sends it")
+    c.check(succeeds([store, describe], [execute("BEGIN"), {"type": "execute", "stmt": {"sql_id": 1}}]), "its description has ended a stream with stored SQL")
+    for bodies in ([write, [describe], [rollback]], [[{**describe, "sql": "SELECT 1"}], [rollback]]):
+        c.check(not succeeds(*bodies), "it succeeds with a baton: %s" % bodies)
+    for bodies in ([[rollback, rollback]], [[*write, rollback]], [write, [rollback]], [write[1:2], [rollback]], [[], [rollback]], [[execute("SELEC"), rollback]],
+                   [[batch(("INSERT INTO t VALUES(1)", None), ("ROLLBACK", None))]], [[execute("COMMIT")]], [[execute("ROLLBACK TO a")]]):
+        c.check(not succeeds(*bodies), "it succeeds: %s" % bodies)
+    url = json.loads(node.client().request("POST", "/session").body)["path"].rstrip("/")
+    c.check(not succeeds([rollback], base=url), "it succeeds at a session URL")
+    c.check(node.client().request("POST", "/v1/execute", json.dumps(rollback)).status == 400, "it succeeds in Hrana 1, which has no streams")
+
+    s = Stream(node)
+    s.send(*write[:2])
+    before_commit = s.baton
+    s.send(write[2], {"type": "close"})
+    s.baton = before_commit
+    said = s.send(rollback)[0]
+    c.check(said.get("extended_code") == "ALREADY_APPLIED", "after a commit whose response was lost: %s" % said)
+
+
 def requests_of_a_stream(c):
     node = ready(c)
     s = Stream(node)
@@ -537,7 +572,7 @@ def large_bodies(c):
         Stream.encoding = Json
 
 
-OF_ANY_ENCODING = (values_and_errors, parameter_names, requests_of_a_stream, batches, descriptions, cursors, transactions, large_answers)
+OF_ANY_ENCODING = (values_and_errors, parameter_names, rollback_without_transaction, requests_of_a_stream, batches, descriptions, cursors, transactions, large_answers)
 
 if __name__ == "__main__":
     sys.exit(cases.main((*OF_ANY_ENCODING, version_one, before_hrana, bad_bodies, large_bodies, endless_answers, where_a_transaction_goes_on, transactions_that_cannot_begin, keys_that_nobody_enforces, settings, users_who_only_read, clients_that_leave), cases.Case, cases.arguments(__doc__).parse_args()))

@@ -87,6 +87,21 @@ class Socket:
         return [answers[first + i + 1] for i in range(len(requests))]
 
 
+def rollback_without_transaction(c):
+    """It succeeds only as the first statement of a stream. rq-proxy gives the streams of a named database a baton from the start."""
+    node = ready(c)
+    node.client().request("PUT", "/databases/shop")
+    url = json.loads(node.client().request("POST", "/session").body)["path"]
+    rollback, close = execute("ROLLBACK"), {"type": "close_stream"}
+    for path in ("/", "/databases/shop/", url):
+        s = Socket(node, path=path)
+        s.hello()
+        for before, is_first in (([], True), ([{"type": "get_autocommit"}, {"type": "describe", "sql": "ROLLBACK"}], True), ([rollback], False),
+                                 ([execute("BEGIN"), execute("CREATE TABLE IF NOT EXISTS t(v)"), execute("COMMIT")], False), ([], True)):
+            said = s.ask(OPEN, *before, rollback, close)[-2]
+            c.check(("result" in said) == (is_first and path != url), "at %s, after %s: %s" % (path, before, said))
+
+
 def streams(c, make=Socket, protocol=b"hrana3"):
     node = ready(c)
     s = make(node)
@@ -350,4 +365,4 @@ def ends(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((streams, frames, users, users_that_change, slow_readers, timeouts, idle_connections, silent_clients, pings, stops, ends), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((streams, rollback_without_transaction, frames, users, users_that_change, slow_readers, timeouts, idle_connections, silent_clients, pings, stops, ends), cases.Case, cases.arguments(__doc__).parse_args()))

@@ -96,7 +96,8 @@ static void test_every_name_of_sqlite(void **state) {
                 { "SELECT ?2, $1", "not enough args to execute query: want 3 got 2", { { ":1", 1 }, { ":2", 2 } } },
                 { "SELECT ?1, $2", "1,2", { { ":1", 1 }, { ":2", 2 } } }, /* as rq-proxy 0.6 renames them */
                 { "SELECT ?1, $1", "5,1", { { "", 5 }, { "$1", 1 } } },
-                { "SELECT $_x, #y, @é, $a::b(c)", "1,2,3,4", { { "_x", 1 }, { "y", 2 }, { "@é", 3 }, { "a::b(c)", 4 } } },
+                { "SELECT $_x, #y, @é, $a::b(c)", "1,2,3,4",
+                  { { "_x", 1 }, { "y", 2 }, { "@é", 3 }, { "a::b(c)", 4 } } },
                 { "SELECT :a, $a, @a", "1,2,3", { { ":a", 1 }, { "$a", 2 }, { "a", 3 } } },
                 { "SELECT $a, $$a", "1,2", { { "$a", 1 }, { "$$a", 2 } } },
                 { "SELECT :a, :$a", "1,2", { { "a", 1 }, { "$a", 2 } } },
