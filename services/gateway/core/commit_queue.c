@@ -86,11 +86,11 @@ queue_member *commit_queue_find(const commit_queue *q, uint64_t key) {
 void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome, uint64_t now_us) {
         if (outcome != MEMBER_ABORTED)
                 conflict_debts_note(&q->debts, &m->run, outcome == MEMBER_CONFLICTED, now_us);
-        if (outcome == MEMBER_COMMITTED && m->table_count > 0) {
-                insert_history_age(&q->history, m->tables[0].table);
+        if (outcome != MEMBER_ABORTED && m->table_count > 0) {
+                insert_size sizes[MEMBER_TABLES_MAX];
                 for (size_t i = 0; i < m->table_count; i++)
-                        insert_history_note(&q->history, m->tables[0].table, m->tables[i].table,
-                                            m->tables[i].generated.count);
+                        sizes[i] = (insert_size) { m->tables[i].table, m->tables[i].generated.count };
+                insert_history_note_finished(&q->history, sizes, m->table_count);
         }
         (void) rq_table_remove(&q->members, m->key);
         rq_list_remove(&m->node);
@@ -184,7 +184,8 @@ bool commit_queue_reserve(commit_queue *q, queue_member *m, const insert_plan *p
                 member_table spare = {0}, *t = find_or_add(m, table) ?: &spare;
                 const id_range so_far = t->generated;
                 /* Earlier members that have not reached this table probably will. */
-                insert_history_note(&q->history, m->tables[0].table, table, so_far.count + plan->inserts[i].rows);
+                insert_history_note_open(&q->history, m->tables[0].table,
+                                         (insert_size) { table, so_far.count + plan->inserts[i].rows });
                 ret_floors[i] = so_far.count > 0 ? (id_floor) { .table = table, .id = t->has_floor ? so_far.first : 0 }
                                                  : floor_of(q, m, table);
                 t->has_floor = ret_floors[i].id != 0 || ret_floors[i].skip != 0;
@@ -215,7 +216,8 @@ void commit_queue_note(commit_queue *q, queue_member *m, const id_floor *floors,
                 if (t == NULL || generated[i].count == 0)
                         continue;
                 extend(&t->generated, generated[i]);
-                insert_history_note(&q->history, m->tables[0].table, t->table, t->generated.count);
+                insert_history_note_open(&q->history, m->tables[0].table,
+                                         (insert_size) { t->table, t->generated.count });
         }
         size_t kept = 0;
         for (size_t i = 0; i < m->table_count; i++) {

@@ -202,6 +202,30 @@ def what_needs_no_conflict_and_no_place(c):
     c.check(plain(node, "SELECT rowid FROM tags") == [[1], [4]], "its id")
 
 
+def an_import_does_not_use_up_later_ids(c):
+    node, = start(c, 1)
+    bulk, line = "INSERT INTO lines(v) VALUES" + ",".join(["(0)"] * 300), LINE.replace("?", "0")
+
+    def commit(*statements):
+        tx = Tx(node)
+        for sql in statements:
+            tx.rows(sql)
+        c.need(tx.commit() is True, "the import")
+
+    for form, load, small in (("one statement", lambda: commit(bulk), [line]), ("row by row", lambda: commit(*[line] * 300), [line]),
+                              ("with an order", lambda: commit(ORDER, bulk), [ORDER, line]), ("a plain request", lambda: plain(node, bulk), [line])):
+        load()
+        (top,), = plain(node, "SELECT max(rowid) FROM lines")
+        for _ in range(2):
+            both = Tx(node), Tx(node)
+            for sql in small:
+                for tx in both:
+                    tx.rows(sql)
+            c.need([tx.commit() for tx in both] == [True, True], "the commits after " + form)
+        found = plain(node, "SELECT rowid - %d FROM lines WHERE rowid > %d" % (top, top))
+        c.check(found == [[1], [2], [3], [4]], "the ids after an import (%s): %s" % (form, found))
+
+
 def many_tables(c):
     """Ids are reserved in 32 tables; in further ones they are only estimated. The ninth table of a text gets no floor."""
     node, = start(c, 1)
@@ -302,5 +326,5 @@ if __name__ == "__main__":
     sys.exit(cases.main([commits_follow_the_order_of_ids, the_leaders_store_lags_behind_the_holder, only_those_who_ask_get_gaps,
                          conflicts_and_migrations_take_the_lock, what_needs_no_conflict_and_no_place, many_tables,
                          a_slow_client_loses_its_place, an_administrator_ends_a_queued_insert, a_session_ends_at_a_follower,
-                         a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled],
+                         a_rollback_ends_a_waiting_step, a_kept_lock_is_recalled, an_import_does_not_use_up_later_ids],
                         cases.Case, cases.arguments(__doc__).parse_args()))
