@@ -13,6 +13,7 @@ from . import dbapi
 from .client import DatabaseClient
 from .creation import DatabaseCreation
 from .operations import DatabaseOperations
+from .schema import DatabaseSchemaEditor
 from .stream import Stream
 
 OPTIONS = ("ca_file", "init_command", "timeout", "transaction_mode")
@@ -66,10 +67,15 @@ class DatabaseWrapper(base.DatabaseWrapper):
     features_class = DatabaseFeatures
     introspection_class = DatabaseIntrospection
     ops_class = DatabaseOperations
+    SchemaEditorClass = DatabaseSchemaEditor
     transaction_modes = frozenset(["CONCURRENT", "DEFERRED", "EXCLUSIVE", "IMMEDIATE"])
 
     init_commands: list[str]
     is_migrating = False
+
+    def __init__(self, *arguments: Any, **keywords: Any) -> None:
+        super().__init__(*arguments, **keywords)
+        self.schema_editors: list[DatabaseSchemaEditor] = []  # the open ones
 
     def get_connection_params(self) -> dict[str, Any]:
         settings, place = self.settings_dict, f"settings.DATABASES[{self.alias!r}]"
@@ -108,6 +114,12 @@ class DatabaseWrapper(base.DatabaseWrapper):
         self.is_migrating = True
         if self.connection is not None:
             self.connection.stream.ignore_read_level()
+
+    def _start_transaction_under_autocommit(self) -> None:
+        if self.schema_editors:
+            self.schema_editors[-1].begin()
+        else:
+            super()._start_transaction_under_autocommit()  # type: ignore[misc]
 
     def create_cursor(self, name: str | None = None) -> Cursor:
         return Cursor(self.connection)

@@ -1,6 +1,7 @@
 """Tests of what rq_django adds to Django's SQLite backend, compared with that backend: python backend_tests.py URL [TEST...]."""
 
 import base64
+import concurrent.futures
 import contextlib
 import datetime as dt
 import decimal
@@ -9,6 +10,8 @@ import os
 import pathlib
 import sqlite3
 import sys
+import threading
+import time
 import unittest
 import urllib.request
 import zoneinfo
@@ -26,7 +29,9 @@ settings.configure(USE_TZ=True, TIME_ZONE="UTC", DEFAULT_AUTO_FIELD="django.db.m
 django.setup()
 
 from django.core.exceptions import ImproperlyConfigured
-from django.db import IntegrityError, OperationalError, connection, connections, models, transaction
+from django.db import IntegrityError, OperationalError, connection, connections, migrations, models, transaction
+from django.db.migrations.executor import MigrationExecutor
+from django.db.migrations.state import ProjectState
 from django.db.models import F, Max, Value, Window, functions
 from django.test.utils import CaptureQueriesContext
 from rq_django import stream, temporal
@@ -339,6 +344,101 @@ class Transactions(WithTable):
         names["retry"](append)
         self.assertEqual(finished, [0, 1])
         self.assert_ids(2, 7)
+
+
+def set_concurrent(method):
+    credentials = base64.b64encode("{USER}:{PASSWORD}".format(**RQ).encode()).decode()
+    urllib.request.urlopen(urllib.request.Request(URL + "/db/concurrent", headers={"Authorization": "Basic " + credentials}, method=method)).close()
+
+
+def begins(sent):
+    return [sql for request in sent for sql in request if sql.startswith("BEGIN")]
+
+
+class InConcurrentDatabase(WithTable):
+    def setUp(self):
+        super().setUp()
+        set_concurrent("PUT")
+        self.addCleanup(set_concurrent, "DELETE")
+        self.addCleanup(run, connection, "DROP TABLE IF EXISTS django_migrations")
+
+    def migrate(self, alias, operation, atomic=True):
+        migration = migrations.Migration("change", "tests")
+        migration.operations, migration.atomic = [operation], atomic
+        executor = MigrationExecutor(connections[alias])
+        executor.recorder.ensure_schema()
+        executor.apply_migration(ProjectState(), migration)
+
+    def assert_begins_with(self, alias, begin):
+        with requests_sent() as sent, transaction.atomic(alias):
+            Event.objects.using(alias).count()
+        self.assertEqual(begins(sent), [begin])
+
+    def test_a_backfill_during_live_inserts(self):
+        stop, inserted = threading.Event(), threading.Semaphore(0)
+
+        def insert():
+            with contextlib.closing(connection):
+                while not stop.is_set():
+                    with transaction.atomic():
+                        Event.objects.create()
+                    inserted.release()
+                    stop.wait(0.01)
+
+        def backfill(_, editor):
+            events = Event.objects.using(editor.connection.alias)
+            ids = list(events.filter(day=None).values_list("id", flat=True))
+            time.sleep(0.1)     # without the lock, an insert now changes that result
+            self.assertEqual(events.filter(day=None).update(day=dt.date(2020, 1, 1)), len(ids))
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            writer = pool.submit(insert)
+            try:
+                for alias in ("default", "IMMEDIATE", "CONCURRENT"):
+                    for atomic in (True, False):
+                        self.assertTrue(inserted.acquire(timeout=60))
+                        self.migrate(alias, migrations.RunPython(backfill, atomic=True), atomic)
+            finally:
+                stop.set()
+            writer.result()
+        self.assertEqual(run(connection, "SELECT count(*) FROM django_migrations"), [(6,)])
+
+    def test_only_the_migration_begins_exclusive(self):
+        def fail(_, editor):
+            run(editor.connection, "SELECT * FROM missing")
+
+        for alias, begin in (("default", "BEGIN"), ("CONCURRENT", "BEGIN CONCURRENT")):
+            self.migrate(alias, migrations.RunSQL("SELECT 1"))
+            with requests_sent() as sent:
+                self.migrate(alias, migrations.RunSQL("DELETE FROM tests_event"))
+            statements = [sql for request in sent for sql in request if sql.startswith(("BEGIN", "DELETE", "INSERT", "COMMIT"))]
+            self.assertEqual(statements, ["BEGIN EXCLUSIVE", "DELETE FROM", "INSERT INTO", "COMMIT"])
+            self.assert_begins_with(alias, begin)
+            for atomic in (True, False):
+                self.assertRaisesRegex(OperationalError, "no such table", self.migrate, alias, migrations.RunPython(fail), atomic)
+                self.assert_begins_with(alias, begin)
+            with self.assertRaises(django.db.NotSupportedError), transaction.atomic(alias), connections[alias].schema_editor():
+                pass
+            self.assert_begins_with(alias, begin)
+
+    def test_a_new_connection_migrates_with_the_lock(self):
+        connections["CONCURRENT"].close()
+        with requests_sent() as sent, connections["CONCURRENT"].schema_editor() as editor:
+            editor.execute("DELETE FROM tests_event")
+        self.assertEqual(begins(sent), ["BEGIN EXCLUSIVE"])
+        self.assert_begins_with("CONCURRENT", "BEGIN CONCURRENT")
+
+    def test_sqlmigrate_begins_no_transaction(self):
+        collected = {}
+        with requests_sent() as sent:
+            for alias in ("plain", "default", "EXCLUSIVE"):
+                with connections[alias].schema_editor(collect_sql=True) as editor:
+                    editor.create_model(Event)
+                    editor.add_index(Event, models.Index(fields=["day"], name="by_day"))
+                collected[alias] = editor.collected_sql
+                self.assertEqual(collected[alias], collected["plain"])
+        self.assertEqual(begins(sent), [])
+        self.assert_begins_with("EXCLUSIVE", "BEGIN EXCLUSIVE")
 
 
 if __name__ == "__main__":
