@@ -92,7 +92,7 @@ foreach(name access open_transaction quick_steps read_bounds) # unit/store/count
   target_link_options(store_test_${name} PRIVATE -Wl,--wrap=rq_clock_mono_us -Wl,--wrap=rq_clock_mono_ns)
 endforeach()
 # The gateway's part of concurrent transactions.
-foreach(name commit_queue conflict_debts insert_history sql_hint)
+foreach(name commit_queue insert_history sql_hint)
   target_sources(store_test_concurrent_transactions PRIVATE ../services/gateway/core/${name}.c)
 endforeach()
 target_include_directories(store_test_concurrent_transactions PRIVATE ../services/gateway)

@@ -1,6 +1,7 @@
-"""Concurrent transactions in a trial: clients that follow the leader, the setting `concurrent`, and the rules of the commit queue."""
+"""Concurrent transactions in a trial: clients that follow the leader, the transaction mode, and the rules of the commit queue."""
 
 import contextlib
+import itertools
 import random
 import threading
 import time
@@ -18,6 +19,8 @@ from rqnode import HttpFailure, Node, NodeError
 CLIENTS = 3     # of each database
 THINK_SECONDS = {0.03: 940, 0.15: 55, 2.0: 5}   # upper bounds, with their weights; after one second, a client loses its place
 SWITCH_SECONDS = 6.0
+MODE_CHANGES = [("PUT", "/db/concurrent", None), ("DELETE", "/db/concurrent", None), ("PUT", "/db/concurrent", None),
+                ("PUT", "/db/transactions", {"transactions": "immediate"})]
 # A rival, and how it begins. Each starts after a concurrent transaction has its id, and tries to commit first.
 RIVALS = {"concurrent transaction": transactor.CONCURRENT, "lock holder": transactor.EXCLUSIVE, "plain insert": ""}
 HEAD_START_SECONDS, ROUNDS, ROUNDS_SECONDS = 0.05, 3, 30
@@ -78,7 +81,7 @@ def race(first: LeaderClient, rival: LeaderClient, begins: str) -> str:
 
 
 class Concurrency:
-    """Switches the setting of each database on and off. Only who takes the write lock may depend on it."""
+    """Changes the transaction mode of each database. Only who takes the write lock may depend on it."""
 
     def __init__(self, tenants: list[Tenant], seed: int) -> None:
         self.tenants = tenants
@@ -92,12 +95,12 @@ class Concurrency:
         self.thread.start()
 
     def _switch(self) -> None:
-        is_on = dict.fromkeys(self.tenants, False)
+        changes = {tenant: itertools.cycle(MODE_CHANGES) for tenant in self.tenants}
         while not self.quit.wait(self.rng.uniform(0, SWITCH_SECONDS / len(self.tenants))):
             tenant = self.rng.choice(self.tenants)
+            method, path, body = next(changes[tenant])
             with contextlib.suppress(HttpFailure):
-                if ask(self.rng.choice(tenant.nodes), "DELETE" if is_on[tenant] else "PUT", "/db/concurrent?timeout=2s", timeout=5.0).status == 200:
-                    is_on[tenant] = not is_on[tenant]
+                if ask(self.rng.choice(tenant.nodes), method, path + "?timeout=2s", body, timeout=5.0).status == 200:
                     self.switches += 1
 
     def stop(self) -> None:

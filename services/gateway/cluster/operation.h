@@ -122,7 +122,7 @@ struct operation {
         operation_trip trip;
         rq_list sent_write;                 /* in write_locks.sent_writes, until the exchange ends; else zero */
         struct size_trial *trial;           /* while it has a place among the trials (size_trials.h); else NULL */
-        bool was_admitted, locks_briefly;   /* of a step (writers.c) */
+        bool locks_briefly;                 /* of a step (writers.c) */
         uint64_t queue_key, queue_database; /* of a plain insert in a commit queue; key 0: it is in none */
         documents documents;
         void (*on_resolved)(exchange *ex, const failure_answer *refusal); /* database_names.h, access_refresh.h */

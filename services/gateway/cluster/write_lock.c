@@ -1,5 +1,7 @@
 #include "cluster/write_lock.h"
 
+#include <stdlib.h>
+
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
@@ -14,6 +16,7 @@ enum {
         DRAIN_PART  = 2 * LOCK_READY_PART, /* in which the members of the commit queue must reach their commit */
         BRIEF_PART  = 5,
 };
+enum { IMPATIENT_PART = 10 }; /* of the brief time, for a place while brief locks are not allowed */
 enum { PAUSE_FACTOR = 2 }; /* times that timeout: no brief lock after a late one, and no keeping after a recall */
 
 /* At its deadline an exchange continues, and notices that itself. */
@@ -314,6 +317,10 @@ bool write_lock_allows_brief(const write_lock *lock) {
         return lock == NULL || rq_clock_mono_us() >= lock->brief_after_us;
 }
 
+uint64_t write_lock_patience_us(const write_lock *lock) {
+        return write_lock_brief_us(lock->gw) / (write_lock_allows_brief(lock) ? 1 : IMPATIENT_PART);
+}
+
 void write_lock_make_brief(write_lock *lock) {
         rq_assert(lock->state == LOCK_HELD);
         rq_timer_set(&lock->state_timer, write_lock_brief_us(lock->gw));
@@ -511,6 +518,7 @@ void write_lock_done(write_lock *lock) {
         while (!rq_list_empty(&lock->waiting)) /* only when the gateway ends */
                 rq_list_remove(lock->waiting.next);
         lock->queue = commit_queue_free(lock->queue);
+        free(RQ_TAKE(lock->conflicts, NULL));
         rq_timer_done(&lock->grant_timer);
         rq_timer_done(&lock->state_timer);
         rq_timer_done(&lock->request_timer);

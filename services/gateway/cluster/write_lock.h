@@ -1,11 +1,12 @@
-/* The write lock and the commit queue of one database, as this node sees them. Only writers.c and write_locks.c use
- * this file; writers.h describes the component. */
+/* The write lock and the commit queue of one database, as this node sees them. Only the files that writers.h
+ * lists use this one. */
 #ifndef RQ_GATEWAY_WRITE_LOCK_H
 #define RQ_GATEWAY_WRITE_LOCK_H
 
 #include "cluster/lock_coordinator.h"
 #include "cluster/operation.h"
 #include "core/commit_queue.h"
+#include "core/conflict_history.h"
 #include "core/lock_machine.h"
 
 typedef struct write_lock {
@@ -37,13 +38,17 @@ typedef struct write_lock {
         rq_timer place_timer;
         uint64_t place_due_us;    /* when that fires; 0: never */
 
+        conflict_history *conflicts; /* of contention.c; NULL: no transaction has conflicted lately */
+
         /* For write_locks.c. */
         lock_coordinator coordinator; /* empty unless this node leads */
         uint64_t coordinator_member;  /* 0: it has sent nothing in this term */
         uint32_t coordinator_ticks;   /* spent waiting for it since its last message */
-        uint64_t used_us, queue_used_us;
+        uint64_t used_us, queue_used_us, conflicts_used_us;
         rq_list node;
 } write_lock;
+
+static inline uint64_t transaction_hash(const rq_uuid *id) { return rq_get_u64(id->bytes) ^ rq_get_u64(id->bytes + 8); }
 
 enum { LOCK_LOCAL_MS = 5000 }; /* for so long, a coordinator that is silent or cannot help is not asked again */
 
@@ -69,9 +74,10 @@ bool write_lock_is_held_by(const write_lock *lock, const rq_uuid *transaction); 
 void write_lock_release(write_lock *lock, const rq_uuid *transaction, bool is_applied);
 
 /* A client that has not asked for the lock gets only a part of -transaction-turn-timeout, for the lock or for a place.
- * After one has exceeded that, brief locks are not allowed for a while. */
+ * After one has exceeded that, brief locks are not allowed for a while, and the patience with a place is less. */
 uint64_t write_lock_brief_us(const gateway *gw);
 bool write_lock_allows_brief(const write_lock *lock); /* lock may be NULL */
+uint64_t write_lock_patience_us(const write_lock *lock);
 void write_lock_make_brief(write_lock *lock);         /* of its holder */
 
 /* Its holder keeps it until it releases it, or its node stops responding. For work of rq itself, which ends. */

@@ -8,7 +8,8 @@
 #include "feature_levels.h"
 
 enum { SILENT_TICKS_MIN = 5 };
-/* Then a commit queue is freed, and so is a named database's lock, whose coordinator forgets who is silent. */
+/* Then a commit queue or conflict history is freed, and so is a named database's lock, whose coordinator forgets who
+ * is silent. */
 #define IDLE_US (UINT64_C(60) * 1000 * 1000)
 
 write_lock *write_locks_find(const gateway *gw, uint64_t database) {
@@ -138,8 +139,10 @@ static bool sweep(gateway *gw) {
                 if (lock->queue != NULL && commit_queue_sweep(lock->queue, idle_since_us) &&
                     lock->queue_used_us < idle_since_us)
                         lock->queue = commit_queue_free(lock->queue);
+                if (lock->conflicts_used_us < idle_since_us)
+                        free(RQ_TAKE(lock->conflicts, NULL));
                 const bool is_busy = lock->state != LOCK_FREE || lock->coordinator.count > 0 ||
-                                     !rq_list_empty(&lock->waiting) || lock->queue != NULL;
+                                     !rq_list_empty(&lock->waiting) || lock->queue != NULL || lock->conflicts != NULL;
                 if (is_busy)
                         lock->used_us = now_us;
                 if (lock->database == DEFAULT_DATABASE)
@@ -234,6 +237,7 @@ void write_locks_on_node_state(gateway *gw) {
 rq_err write_locks_init(gateway *gw) {
         write_locks *all = gw->locks;
         rq_list_init(&all->sent_writes);
+        contention_init(&all->writers);
         rq_err r = add(&all->of_default, gw, DEFAULT_DATABASE);
         if (r >= 0)
                 r = rq_timer_init(&all->tick, gw->loop, on_tick, gw);
@@ -254,6 +258,7 @@ void write_locks_done(gateway *gw) {
                 drop(lock);
         }
         all->owes_ready = false;
+        contention_done(&all->writers);
         rq_table_done(&all->named);
         all->named = (rq_table) {0};
         rq_task_done(&all->look);

@@ -11,6 +11,7 @@
 #define RQ_GATEWAY_WRITE_LOCKS_H
 
 #include "base/table.h"
+#include "cluster/contention.h"
 #include "cluster/lock_pause.h"
 #include "cluster/write_lock.h"
 
@@ -28,6 +29,7 @@ typedef struct write_locks {
         bool ticking;
         uint32_t store_ticks; /* ticks since the store was probed; 0: it has replied */
         lock_pause pause;
+        open_writers writers;
 } write_locks;
 
 /* To be called when a write was sent. */

@@ -1,6 +1,5 @@
 #include "cluster/writers.h"
 
-#include "base/checksum.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/backend.h"
@@ -11,8 +10,6 @@
 
 enum {
         SCANNED_BYTES_MAX = 256 * 1024, /* of a request's SQL */
-        HASHED_BYTES_MAX  = 4096,       /* of a transaction's first statement and its parameters */
-        IMPATIENT_PART    = 10,         /* of a brief place, while brief locks are not allowed */
         STALL_US          = LOCK_TICK_MS * 1000,
 };
 
@@ -26,18 +23,16 @@ static bool may_not_wait(const exchange *ex) { return rq_clock_mono_us() >= ex->
 
 static void send_step(exchange *ex) { backend_start_call(ex, ex->op->done); }
 
-static uint64_t key_of(const rq_uuid *transaction) {
-        return rq_get_u64(transaction->bytes) ^ rq_get_u64(transaction->bytes + 8);
-}
+static writer *writer_of(const exchange *ex) { return contention_find(ex->gw, &ex->op->interactive.id); }
 
 static queue_member *member_of(const write_lock *lock, const rq_uuid *transaction) {
-        return lock != NULL ? commit_queue_find(lock->queue, key_of(transaction)) : NULL;
+        return lock != NULL ? commit_queue_find(lock->queue, transaction_hash(transaction)) : NULL;
 }
 
 static void end_member(write_lock *lock, queue_member *m, member_outcome outcome) {
         if (member_is_queued(m))
                 write_lock_advance_soon(lock);
-        commit_queue_end(lock->queue, m, outcome, rq_clock_mono_us());
+        commit_queue_end(lock->queue, m, outcome);
 }
 
 static insert_plan plan_of(const exchange *ex) {
@@ -90,6 +85,11 @@ bool writers_take_lock(exchange *ex, void (*again)(exchange *ex)) {
                 return false;
         if (lock != NULL && ex->op->locks_briefly)
                 write_lock_make_brief(lock);
+        writer *w = lock != NULL ? writer_of(ex) : NULL;
+        if (w != NULL) {
+                w->had_lock = true;
+                w->held_us = rq_clock_mono_us();
+        }
         return true;
 }
 
@@ -128,9 +128,15 @@ static void run_locked(exchange *ex) {
         }
 }
 
+/* A slow transaction gets the whole time limit at a contended insert, but only once. */
+static bool locks_briefly(const exchange *ex) {
+        const writer *w = writer_of(ex);
+        return w == NULL || !w->is_slow || w->had_lock;
+}
+
 void writers_run_locked(exchange *ex) {
         ex->op->interactive.lock = STEP_AS_IT_IS;
-        ex->op->locks_briefly = true;
+        ex->op->locks_briefly = locks_briefly(ex);
         ex->params.database_is_hint = false; /* the transaction was found in this database */
         exchange_renew_id(ex);
         run_locked(ex);
@@ -144,6 +150,9 @@ static void run_member(exchange *ex, write_lock *lock, queue_member *m, const in
         if (plan->count > 0 && !may_not_wait(ex)) {
                 if (m->state == MEMBER_OPEN && (backend_confirms_name(ex) || write_lock_holds_back(lock, ex, again)))
                         return;
+                writer *w = m->state == MEMBER_OPEN ? writer_of(ex) : NULL;
+                if (w != NULL)
+                        w->held_us = rq_clock_mono_us();
                 const bool needs_current = commit_queue_reserve(lock->queue, m, plan, rq_clock_mono_us(), step->floors);
                 step->floor_count = (uint8_t) plan->count;
                 step->lock = needs_current && step->step == STEP_RUN ? STEP_CATCHES_UP : STEP_AS_IT_IS;
@@ -158,43 +167,24 @@ static void run_member(exchange *ex, write_lock *lock, queue_member *m, const in
 static bool may_be_concurrent(const exchange *ex) {
         const gateway *gw = ex->gw;
         const sql_begin_mode mode = ex->op->begin_mode;
-        return ex->may_write && gw->node.role == ROLE_LEADER && gw->node.feature_level >= ID_FLOORS_LEVEL &&
+        return gw->node.role == ROLE_LEADER && gw->node.feature_level >= ID_FLOORS_LEVEL &&
                (mode == SQL_BEGINS_CONCURRENT ||
                 (mode != SQL_BEGINS_EXCLUSIVE &&
                  database_transaction_mode(gw, ex->params.database) == TRANSACTIONS_CONCURRENT));
 }
 
-static transaction_run run_of(const operation *op, uint64_t now_us) {
-        rq_bytes sql = {0};
-        size_t size = 0;
-        (void) statements_next(rq_buf_bytes(&op->statements), &size, &sql);
-        size = size < HASHED_BYTES_MAX ? size : HASHED_BYTES_MAX;
-        return (transaction_run) { .shape = sql_shape_hash(sql), .begun_us = now_us,
-                                   .statement = size > 0 ? rq_crc32c(0, op->statements.data, size) : 0 };
-}
-
-/* A member keeps its place for as long as it would have kept the lock. NULL: it takes the lock, or memory is short. */
-static queue_member *admit(exchange *ex, write_lock *lock) {
-        operation *op = ex->op;
-        if (lock->queue == NULL && (lock->queue = commit_queue_new()) == NULL)
-                return NULL;
+/* A member keeps its place for as long as it would have kept the lock. Without memory, it gets none. */
+static void admit(exchange *ex, const writer *w) {
+        write_lock *lock = write_locks_find_or_add(ex->gw, ex->params.database);
+        if (lock == NULL || (lock->queue == NULL && (lock->queue = commit_queue_new()) == NULL))
+                return;
         lock->queue_used_us = rq_clock_mono_us();
         write_locks_start_ticking(ex->gw);
-        const transaction_run run = run_of(op, lock->queue_used_us);
-        const bool allows_brief = write_lock_allows_brief(lock);
-        if (commit_queue_falls_back(lock->queue, &run) && (op->writes || allows_brief)) {
-                ex->gw->metrics.gateway.concurrent_fallbacks++;
-                op->locks_briefly = !op->writes;
-                return NULL;
-        }
-        queue_member *m = commit_queue_admit(lock->queue, key_of(&op->interactive.id), lock->queue_used_us);
-        if (m == NULL)
-                return NULL;
-        ex->gw->metrics.gateway.concurrent_begun++;
-        m->run = run;
-        m->patience_us = op->writes ? ex->gw->config->turn_us
-                                    : write_lock_brief_us(ex->gw) / (allows_brief ? 1 : IMPATIENT_PART);
-        return m;
+        queue_member *m = w->falls_back ? NULL : commit_queue_admit(lock->queue, transaction_hash(&w->id), w->held_us);
+        ex->gw->metrics.gateway.concurrent_fallbacks += w->falls_back;
+        ex->gw->metrics.gateway.concurrent_begun += m != NULL;
+        if (m != NULL)
+                m->patience_us = ex->op->writes || w->is_slow ? ex->gw->config->turn_us : write_lock_patience_us(lock);
 }
 
 /* It starts here again after a wait for a place, and when its database's name has got another number. */
@@ -202,18 +192,27 @@ void writers_begin(exchange *ex) {
         operation *op = ex->op;
         op->restart = writers_begin;
         op->interactive.floor_count = 0;
-        op->writes |= ex->may_write && database_transaction_mode(ex->gw, ex->params.database) == TRANSACTIONS_IMMEDIATE;
-        write_lock *lock = may_be_concurrent(ex) ? write_locks_find_or_add(ex->gw, ex->params.database) : NULL;
-        const insert_plan plan = lock != NULL ? plan_of(ex) : (insert_plan) {0};
-        queue_member *m = member_of(lock, &op->interactive.id);
-        if (lock != NULL && m == NULL && !plan.changes_schema && !ex->gw->locks->pause.is_on &&
-            !RQ_TAKE(op->was_admitted, true))
-                m = admit(ex, lock);
+        if (!ex->may_write) {
+                send_step(ex);
+                return;
+        }
+        op->writes |= database_transaction_mode(ex->gw, ex->params.database) == TRANSACTIONS_IMMEDIATE;
+        queue_member *m = member_of(lock_of(ex), &op->interactive.id);
+        const bool may_join = m == NULL && may_be_concurrent(ex);
+        const insert_plan plan = m != NULL || may_join ? plan_of(ex) : (insert_plan) {0};
+        const writer *w = writer_of(ex);
+        if (w == NULL && m == NULL) {
+                const bool is_concurrent = may_join && !plan.changes_schema && !ex->gw->locks->pause.is_on;
+                if ((w = contention_begin(ex, is_concurrent)) != NULL && is_concurrent)
+                        admit(ex, w);
+                m = member_of(lock_of(ex), &op->interactive.id);
+        }
         if (m != NULL && m->state != MEMBER_OVERTAKEN) {
                 if (op->writes && op->level == READ_NONE)
                         operation_read_committed(op, READ_WEAK);
-                run_member(ex, lock, m, &plan, writers_begin);
-        } else if (ex->may_write && (op->writes || op->locks_briefly)) {
+                run_member(ex, lock_of(ex), m, &plan, writers_begin);
+        } else if (op->writes || (w != NULL && w->falls_back)) {
+                op->locks_briefly = !op->writes && locks_briefly(ex);
                 begin_locked(ex);
         } else {
                 send_step(ex);
@@ -224,8 +223,11 @@ void writers_run(exchange *ex) {
         operation *op = ex->op;
         write_lock *lock = lock_of(ex);
         queue_member *m = member_of(lock, &op->interactive.id);
+        if (!op->writes && !op->describe)
+                contention_note_read(ex);
         if (m == NULL || (m->state != MEMBER_OPEN && m->state != MEMBER_PLACED)) {
-                if (op->writes && ex->may_write && !holds_lock(ex) && write_lock_allows_brief(lock))
+                if (op->writes && ex->may_write && !holds_lock(ex) &&
+                    (write_lock_allows_brief(lock) || !locks_briefly(ex)))
                         op->interactive.lock = STEP_OFFERS_LOCK;
                 send_step(ex);
                 return;
@@ -251,12 +253,28 @@ void writers_note_step(const exchange *ex, const result_status *status) {
         write_lock_advance_soon(lock);
 }
 
+void writers_note_commit(const exchange *ex) {
+        writer *w = writer_of(ex);
+        if (w == NULL)
+                return;
+        w->commit_us = rq_clock_mono_us();
+        w->has_lost_lock = w->had_lock && !holds_lock(ex);
+}
+
+const char *writers_advice(const exchange *ex) { return contention_advice(ex); }
+
 bool writers_was_overtaken(const exchange *ex) {
         const queue_member *m = member_of(lock_of(ex), &ex->op->interactive.id);
         return m != NULL && m->state == MEMBER_OVERTAKEN;
 }
 
 void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, writer_end how) {
+        const bool is_applied = how == WRITER_COMMITTED || how == WRITER_CONFLICTED;
+        writer *w = contention_find(gw, transaction);
+        if (w != NULL && is_applied)
+                contention_learn(gw, database, w, how == WRITER_CONFLICTED);
+        if (w != NULL)
+                contention_forget(gw, w);
         write_lock *lock = write_locks_find(gw, database);
         if (lock == NULL)
                 return;
@@ -264,14 +282,12 @@ void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, wri
         const bool is_committing = m != NULL && (m->state == MEMBER_COMMITTING || m->state == MEMBER_PROPOSED);
         gw->metrics.gateway.concurrent_conflicts += m != NULL && how == WRITER_CONFLICTED;
         if (m != NULL && !(how == WRITER_ROLLED_BACK && is_committing))
-                end_member(lock, m, how == WRITER_COMMITTED    ? MEMBER_COMMITTED
-                                    : how == WRITER_CONFLICTED ? MEMBER_CONFLICTED
-                                                               : MEMBER_ABORTED);
+                end_member(lock, m, is_applied ? MEMBER_FINISHED : MEMBER_ABORTED);
         exchange *step = how == WRITER_ROLLED_BACK ? write_lock_waiter_of(lock, transaction) : NULL;
         const uint64_t step_id = step != NULL && step->op->way != WAY_PROPOSE ? step->id : 0;
         if (step_id != 0)
                 exchange_end_wait(step);
-        write_lock_release(lock, transaction, how == WRITER_COMMITTED || how == WRITER_CONFLICTED);
+        write_lock_release(lock, transaction, is_applied);
         if (step_id != 0 && (step = exchange_find(&gw->exchanges, step_id)) != NULL)
                 send_step(step); /* the store tells it that its transaction is over */
 }

@@ -7,16 +7,17 @@
  *   plain write                                                       waits for the lock's release. An insert
  *                                                                     also joins the commit queue, if there is one
  *   deferred transaction        takes the lock briefly at a           waits for the lock's release
- *                               contended insert (docs/internals/transactions.md#contention)
+ *                               contended insert
  *   immediate transaction       takes the lock
  *   concurrent transaction      at its first insert, waits for the    waits for earlier members of the queue
- *   (docs/internals/transactions.md#concurrency)             lock's release and joins the queue
+ *                               lock's release and joins the queue
  *
- * A concurrent transaction takes the lock instead at a follower, for a schema change, and after conflicts. The lock's
- * holder starts when the queue is drained.
+ * A concurrent transaction takes the lock instead at a follower, for a schema change, and after conflicts. A slow
+ * deferred one also takes it after conflicts. The lock's holder starts when the queue is drained.
  *
  *   writers.c               the table above
  *   write_lock.c            one database's lock, and the waits for it and for its queue
+ *   contention.c            who takes the lock after conflicts, and for how long
  *   core/lock_machine.c     the lock's states
  *   core/commit_queue.c     the members' states, floors and order
  *   lock_coordinator.c      the leader's part
@@ -36,6 +37,10 @@ void writers_run_locked(exchange *ex);
 /* After a step that has left its transaction open. status: of its result; NULL: it has none. */
 void writers_note_step(const exchange *ex, const result_status *status);
 
+void writers_note_commit(const exchange *ex); /* its client has asked for it */
+
+/* For a conflict, before writers_end(): the remedy, as a constant sentence without its full stop, or NULL. */
+const char *writers_advice(const exchange *ex);
 /* Whether the transaction has lost its place in the commit queue. */
 bool writers_was_overtaken(const exchange *ex);
 

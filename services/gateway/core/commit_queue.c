@@ -12,7 +12,6 @@ struct commit_queue {
         rq_list queued;   /* in the order of their places */
         rq_list unplaced;
         insert_history history;
-        conflict_debts debts;
 };
 
 #define TO(state) (1U << MEMBER_##state)
@@ -62,10 +61,6 @@ commit_queue *commit_queue_free(commit_queue *q) {
 
 /* --- members ---------------------------------------------------------------------------- */
 
-bool commit_queue_falls_back(commit_queue *q, const transaction_run *run) {
-        return conflict_debts_need_lock(&q->debts, run);
-}
-
 queue_member *commit_queue_admit(commit_queue *q, uint64_t key, uint64_t now_us) {
         rq_assert(commit_queue_find(q, key) == NULL);
         queue_member *m = calloc(1, sizeof *m);
@@ -83,10 +78,8 @@ queue_member *commit_queue_find(const commit_queue *q, uint64_t key) {
         return q != NULL ? rq_table_get(&q->members, key) : NULL;
 }
 
-void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome, uint64_t now_us) {
-        if (outcome != MEMBER_ABORTED)
-                conflict_debts_note(&q->debts, &m->run, outcome == MEMBER_CONFLICTED, now_us);
-        if (outcome != MEMBER_ABORTED && m->table_count > 0) {
+void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome) {
+        if (outcome == MEMBER_FINISHED && m->table_count > 0) {
                 insert_size sizes[MEMBER_TABLES_MAX];
                 for (size_t i = 0; i < m->table_count; i++)
                         sizes[i] = (insert_size) { m->tables[i].table, m->tables[i].generated.count };
@@ -101,7 +94,7 @@ bool commit_queue_sweep(commit_queue *q, uint64_t before_us) {
         for (queue_member *m = next_in(&q->unplaced, NULL), *next; m != NULL; m = next) {
                 next = next_in(&q->unplaced, m);
                 if (m->since_us < before_us)
-                        commit_queue_end(q, m, MEMBER_ABORTED, before_us);
+                        commit_queue_end(q, m, MEMBER_ABORTED);
         }
         return q->members.count == 0;
 }

@@ -10,7 +10,6 @@
 #define RQ_GATEWAY_COMMIT_QUEUE_H
 
 #include "base/list.h"
-#include "core/conflict_debts.h"
 #include "core/sql_hint.h"
 
 /* The transitions are in commit_queue.c. A member may end in any state. */
@@ -23,7 +22,8 @@ typedef enum member_state {
         MEMBER_STATES,
 } member_state;
 
-typedef enum member_outcome { MEMBER_COMMITTED, MEMBER_CONFLICTED, MEMBER_ABORTED } member_outcome;
+/* A finished one has committed or conflicted, so it has made all its inserts. */
+typedef enum member_outcome { MEMBER_FINISHED, MEMBER_ABORTED } member_outcome;
 
 enum { MEMBER_TABLES_MAX = 32 };
 
@@ -36,7 +36,6 @@ typedef struct member_table {
 
 typedef struct queue_member {
         /* The caller sets these. */
-        transaction_run run;
         uint64_t patience_us; /* how long it may keep its place without committing */
         uint64_t waiter;      /* identifies the request that waits to propose it; 0: none does */
         /* The caller may read these. */
@@ -54,13 +53,10 @@ typedef struct commit_queue commit_queue;
 commit_queue *commit_queue_new(void);             /* NULL: out of memory */
 commit_queue *commit_queue_free(commit_queue *q); /* accepts NULL, returns it */
 
-/* To be called once for each transaction. True: similar ones have conflicted, and it should take the lock. */
-bool commit_queue_falls_back(commit_queue *q, const transaction_run *run);
-
 /* No member may have this key yet. NULL: out of memory. */
 queue_member *commit_queue_admit(commit_queue *q, uint64_t key, uint64_t now_us);
 queue_member *commit_queue_find(const commit_queue *q, uint64_t key); /* q may be NULL */
-void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome, uint64_t now_us);
+void commit_queue_end(commit_queue *q, queue_member *m, member_outcome outcome);
 
 /* Before a step of an OPEN or PLACED member: gives it a place, and a floor for each table of the plan. True: the
  * highest id of some table is unknown, so the step should run on the current state. */

@@ -173,6 +173,9 @@ static void on_committed(exchange *ex, unsigned status, rq_bytes document) {
         if (status == 200 && result.fields.error == ERROR_TRANSACTION_CONFLICT && writers_was_overtaken(ex)) {
                 add_overtaken_cause(&op->result);
                 result.document = rq_buf_bytes(&op->result);
+        } else if (status == 200 && result.fields.error == ERROR_TRANSACTION_CONFLICT &&
+                   rq_bytes_equal(result_outline_of(document).request.message, rq_bytes_text(CLASH_TEXT))) {
+                result.advice = writers_advice(ex);
         }
         result.unknown = status == 200 ? op->result_cut
                                        : op->failed_how == FAILED_UNKNOWN || op->failed_how == FAILED_COMMITTED;
@@ -344,6 +347,8 @@ static void send_rollback(exchange *ex) {
 static void send_call(exchange *ex) {
         const call_kind kind = kind_of(ex);
         ex->op->done = on_done; /* call_of() finds it by this: its client may leave while it waits */
+        if (kind == CALL_COMMIT)
+                writers_note_commit(ex);
         if (kind == CALL_BEGIN)
                 writers_begin(ex);
         else if (kind == CALL_RUN)

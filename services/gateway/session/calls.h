@@ -54,6 +54,7 @@ typedef struct call_result {
         bool via_log;          /* it was proposed as a log entry */
         uint64_t index;        /* of that entry, or the last one that a read saw; 0: unknown */
         unsigned retry_after_s;
+        const char *advice;    /* for a conflict: a constant that says how to avoid it, or NULL */
 } call_result;
 
 /* Copies the message of a failed call, cut to fit. Returns text. */

@@ -98,6 +98,7 @@ static void respond(session_work *w, session_action action, const call_result *d
                 result.refusal = message.size > 0 ? text : CLASH_TEXT;
                 result.code = ERROR_SQLITE_BUSY;
                 result.error = ERROR_TRANSACTION_CONFLICT;
+                w->reason = w->reason ?: done->advice;
         } else if (w->rest.size > 0 && (action == DO_SUCCEED || done->fields.error == ERROR_NONE)) {
                 w->text = RQ_TAKE(w->rest, (rq_bytes) {0});
                 w->part++;

@@ -91,7 +91,7 @@ static void finish(world *w, client *c, usage *u) {
         }
         u->conflicts += conflicts;
         u->commits += !conflicts;
-        commit_queue_end(w->queue, c->member, conflicts ? MEMBER_CONFLICTED : MEMBER_COMMITTED, 0);
+        commit_queue_end(w->queue, c->member, MEMBER_FINISHED);
         c->member = NULL;
 }
 
@@ -132,7 +132,7 @@ static void run_plain_import(world *w, job j) {
         assert_true(commit_queue_propose(w->queue, m));
         for (uint32_t table = ORDERS; table < TABLES; table++)
                 w->top[table] += rows_of(&j, table);
-        commit_queue_end(w->queue, m, MEMBER_ABORTED, 0);
+        commit_queue_end(w->queue, m, MEMBER_ABORTED);
 }
 
 static void run_import(world *w, const workload *l, import_form form, uint32_t small_count) {

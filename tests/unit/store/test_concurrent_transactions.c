@@ -214,7 +214,7 @@ static void begin(world *w, client *c) {
 }
 
 static void end(world *w, client *c, member_outcome outcome) {
-        commit_queue_end(w->queue, c->member, outcome, 0);
+        commit_queue_end(w->queue, c->member, outcome);
         rq_buf_done(&c->entry);
         c->member = NULL;
 }
@@ -298,7 +298,7 @@ static void apply_next(world *w) {
         ++*(error == ERROR_NONE ? &w->tally.committed : &w->tally.conflicts);
         if (error == ERROR_NONE)
                 check_serially(w, c);
-        end(w, c, error == ERROR_NONE ? MEMBER_COMMITTED : MEMBER_CONFLICTED);
+        end(w, c, MEMBER_FINISHED);
 }
 
 /* --- workloads ------------------------------------------------------------------------------ */
