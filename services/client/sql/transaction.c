@@ -37,7 +37,7 @@ void transaction_done(session *s) {
 static bool open_at_node(session *s, rq_bytes sql) {
         static const struct { const char *path, *statements; } requests[] = {
                 [SQL_BEGINS_DEFERRED]   = { for_all,      "\"BEGIN\",\"SELECT 1\"" },
-                [SQL_BEGINS_READ_ONLY]  = { for_all,      "\"BEGIN\",\"SELECT 1\"" },
+                [SQL_BEGINS_READ_ONLY]  = { for_all,      "\"BEGIN TRANSACTION READONLY\",\"SELECT 1\"" },
                 [SQL_BEGINS_IMMEDIATE]  = { "db/request", "\"BEGIN IMMEDIATE\",\"SELECT 1\"" },
                 [SQL_BEGINS_EXCLUSIVE]  = { "db/request", "\"BEGIN EXCLUSIVE\",\"SELECT 1\"" },
                 [SQL_BEGINS_CONCURRENT] = { "db/request", "\"BEGIN CONCURRENT\",\"SELECT 1\"" },

@@ -270,8 +270,16 @@ def concurrent_transactions(t, s):
     t.check(ask(s.node, "POST", "/db/execute?timeout=200ms", ["DELETE FROM co"]).status == 503, "with the setting, BEGIN EXCLUSIVE takes the write lock")
     first.type("rollback;\n")
     first.sees(r"\w> $")
+    t.check(ask(s.node, "PUT", "/db/transactions", {"transactions": "immediate"}).status == 200, "the mode immediate")
+    for begin, status in (("begin", 503), ("begin read only", 200)):
+        first.type(begin + ";\n")
+        first.sees(r"\*> $")
+        found = ask(s.node, "POST", "/db/execute?timeout=" + ("200ms" if status == 503 else "4s"), ["DELETE FROM co"]).status
+        t.check(found == status, "a write during %s: %d" % (begin, found))
+        first.type("rollback;\n")
+        first.sees(r"\w> $")
     first.leave()
-    t.check(ask(s.node, "DELETE", "/db/concurrent").status == 200 and s.run("DROP TABLE co")[0] == 0, "the setting is switched off")
+    t.check(ask(s.node, "PUT", "/db/transactions", {"transactions": "deferred"}).status == 200 and s.run("DROP TABLE co")[0] == 0, "the mode deferred")
 
 
 def broken_off(t, s):
