@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The examples of docs/languages.md, as they stand there, with the published packages: against one node, and against three
-of which the leader has just died; and connections.py and retries.py. One whose tools aren't installed is skipped, and said so. Packages
+of which the leader has just died; and connections.py. One whose tools aren't installed is skipped, and said so. Packages
 are kept in --work."""
 
 import http.client
@@ -102,6 +102,10 @@ def typeorm(folder):
     return npm(folder, "typeorm@1.1.4", "libsql@0.5.29", "reflect-metadata@0.2.2")
 
 
+def sequelize(folder):
+    return npm(folder, "sequelize@6.37.8", "@libsql/hrana-client@0.10.0", "sequelize-cli@6.6.5", "umzug@3.8.3")
+
+
 def pip(folder, *packages):
     interpreter = os.path.join(folder, "venv/bin/python")
     if not os.path.exists(interpreter):
@@ -189,7 +193,8 @@ LANGUAGES = (("JavaScript", javascript, ["node", "--version"], (18, 0)), ("Drizz
              ("Django", django, ["python3", "--version"], (3, 11)), ("Go", go, ["go", "version"], (1, 20)),
              ("Rust", rust, ["cargo", "--version"], (1, 83)), ("Java", java, ["java", "--version"], (16, 0)), ("PHP", php, ["php", "--version"], (8, 0)))
 SETUPS = (("Kysely", kysely, ["node", "--version"], (20, 0)), ("Knex", knex, ["node", "--version"], (18, 0)),
-          ("TypeORM", typeorm, ["node", "--version"], (20, 0)), ("pandas", pandas, ["python3", "--version"], (3, 11)),
+          ("TypeORM", typeorm, ["node", "--version"], (20, 0)), ("Sequelize", sequelize, ["node", "--version"], (18, 0)),
+          ("pandas", pandas, ["python3", "--version"], (3, 11)),
           ("GORM", gorm, ["go", "version"], (1, 24)), ("goose", goose, ["go", "version"], (1, 24)),
           ("golang-migrate", golang_migrate, ["go", "version"], (1, 24)), ("JDBC and DBeaver", jdbc, ["java", "--version"], (17, 0)))
 
@@ -206,7 +211,11 @@ def missing(test):
 
 
 def try_example(c, title, folder, file, command, node, where, url=None):
-    write(folder, file, addressed(example(title), url or guide_form.url(node)))
+    code = addressed(example(title), url or guide_form.url(node))
+    if title in ("TypeORM", "Sequelize"):   # Their first example is a module that the second imports.
+        write(folder, "database.mjs", code)
+        code = example(title, 1)
+    write(folder, file, code)
     done = finished(command, folder, node)
     c.check(done.returncode == 0, "%s: exit code %d\n%s" % (where, done.returncode, done.stdout[-3000:]))
     left = node.client().request("POST", "/db/query?level=strong", '["SELECT name, stock FROM items"]').body
@@ -416,7 +425,7 @@ console.log(await db.execute("SELECT 1"));
 
 
 def main():
-    from client_libraries import connections, retries    # which need this file
+    from client_libraries import connections    # which needs this file
     from proxying.hrana_clients import clients_through_the_proxy
     parser = cases.arguments(__doc__)
     parser.add_argument("--work", help="where packages and programs are kept (default: build/languages, build/setups)")
@@ -430,7 +439,7 @@ def main():
         tests += (javascript_with_an_embedded_replica, javascript_when_a_node_dies, javascript_with_large_integers, javascript_with_an_authority,
                   python_with_an_authority, drizzle_kit)
     else:
-        tests += javascript_behind_a_load_balancer, *connections.TESTS, *retries.TESTS, clients_through_the_proxy
+        tests += javascript_behind_a_load_balancer, *connections.TESTS, clients_through_the_proxy
         tests += [javascript_shows_why_it_is_refused, sqlalchemy_with_table_grants] * guide_form.is_on()
     tests = [test for test in tests if test.__name__.removeprefix("connection_of_") not in args.without]
 
