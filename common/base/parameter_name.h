@@ -8,7 +8,7 @@
 
 /* The name without its prefix, if it has one. */
 static inline rq_bytes parameter_name_bare(rq_bytes name) {
-        const bool has_prefix = name.size > 0 && memchr(":@$#?", name.data[0], 5) != NULL;
+        const bool has_prefix = name.size > 0 && name.data[0] != '\0' && strchr(":@$#?", name.data[0]) != NULL;
         return has_prefix ? rq_bytes_of(name.data + 1, name.size - 1) : name;
 }
 
