@@ -67,7 +67,9 @@ static const hint messages[] = {
         { "* is not a valid duration*", "add a unit, as in 500ms, 5s or 2m", NULL },
         { "no statements*", "send an array with at least one statement: [\"SELECT 1\"]", "" },
 
-        { "not enough args to execute query*", "put the values after the statement: [[\"SELECT ?\", 1]]",
+        { "not enough args to execute query*",
+          "put the values after the statement, without a list of their own: [[\"SELECT ?, ?\", 1, 2]]. A list of "
+          "numbers is one BLOB",
           "set the values with .parameter set" },
         { "no such table: information_schema.*", "SQLite's catalog is sqlite_schema and pragma_table_info('TABLE')",
           NULL },

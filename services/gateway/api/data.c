@@ -65,7 +65,7 @@ static bool take_statements(exchange *ex) {
                                                  : http_conn_request(ex->conn)->idempotency_key.size > 0 &&
                                                            ex->op->attempt != 1);
         if (result.problem[0] != '\0' && !(may_be_empty && result.is_empty)) {
-                api_refuse_invalid(ex, result.problem);
+                sql_body_refuse(ex, &result);
                 return false;
         }
         ex->op->statement_count = result.statement_count;

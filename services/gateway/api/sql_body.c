@@ -9,6 +9,7 @@
 #include "request/answers.h"
 #include "request/endpoint.h"
 #include "request/parsing.h"
+#include "request/reasons.h"
 #include "request/shares.h"
 #include "request/warnings.h"
 #include "state/gateway.h"
@@ -166,6 +167,11 @@ static bool parse_gathered(exchange *ex) {
         json_body_move(large->parser, &large->statements);
         parsing_start(&large->parsing, ex);
         return false;
+}
+
+void sql_body_refuse(exchange *ex, const json_body_result *result) {
+        reason_add(ex->conn, result->reason[0] != '\0' ? result->reason : NULL);
+        api_refuse_invalid(ex, result->problem);
 }
 
 bool sql_body_end(exchange *ex, json_body_result *ret_result) {

@@ -24,6 +24,9 @@ void sql_body_take(exchange *ex, rq_bytes piece);
  * The result has problems of the body. False: the request was answered, or the endpoint's complete() will be
  * called again. */
 bool sql_body_end(exchange *ex, json_body_result *ret_result);
+
+/* Responds with 400 to a body that has a problem. */
+void sql_body_refuse(exchange *ex, const json_body_result *result);
 /* Releases what the body holds. sql_body_begin() makes it ex->on_free; a function that replaces it must call it. */
 void sql_body_done(exchange *ex);
 

@@ -203,7 +203,7 @@ static void complete(exchange *ex) {
                             (body.statement_count > 0 && !body.all_may_be_read);
         const bool is_foreign = session_id_is_foreign(ex->gw, &request->id);
         if (body.problem[0] != '\0' && !(begins && body.is_empty))
-                api_refuse_invalid(ex, body.problem);
+                sql_body_refuse(ex, &body);
         else if (ex->params.concurrent && ex->params.exclusive)
                 api_refuse_invalid(ex, "a transaction cannot be both 'concurrent' and 'exclusive': remove one");
         else if (is_foreign && (request->command != ON_COMMIT || !ex->may_write))

@@ -22,6 +22,8 @@ enum {
 
 #define INVALID_JSON    "invalid JSON body"
 #define INVALID_REQUEST "invalid request"
+#define LIST_TYPE       "[]interface {}"
+#define OBJECT_TYPE     "map[string]interface {}"
 
 /* Where the value that comes next stands. A deeper level exists only inside
  * something that is wrong already. */
@@ -81,9 +83,27 @@ static int wrong(json_body *b, const char *problem) {
         return 1;
 }
 
+/* The message is rqlite's, and clients compare it. So the explanation is separate. */
+static void explain_type(json_body *b, rq_bytes type) {
+        const bool is_named = b->place == IN_OBJECT || b->before_bytes == IN_OBJECT,
+                   is_row = rq_bytes_equal(type, rq_bytes_text(LIST_TYPE)) ||
+                            rq_bytes_equal(type, rq_bytes_text(OBJECT_TYPE));
+        const char *why =
+                is_named ? "a named value is no object or list, except a BLOB's bytes. Send JSON as a string, and "
+                           "give each value of an IN list its own name"
+                : is_row ? "a statement takes the values of one row. Repeat it for each row: "
+                           "[[\"SQL\", 1, \"a\"], [\"SQL\", 2, \"b\"]]"
+                         : "a list among the parameters is one BLOB, of bytes from 0 to 255. Put the values directly "
+                           "after the SQL, one for each ?: [[\"SQL\", 7, \"tea\"]]";
+        (void) snprintf(b->result.reason, sizeof b->result.reason, "line %llu, column %llu: %s",
+                        (unsigned long long) b->reader.line,
+                        (unsigned long long) (b->reader.token_at - b->reader.line_at + 1), why);
+}
+
 static int wrong_type(json_body *b, const char *type, size_t size) {
         char text[JSON_BODY_PROBLEM_BYTES];
         (void) snprintf(text, sizeof text, "unsupported type %.*s", (int) (size > 100 ? 100 : size), type);
+        explain_type(b, rq_bytes_of(type, size));
         return wrong(b, text);
 }
 
@@ -431,8 +451,8 @@ static int on_open_object(void *arg) {
                 return 1;
         }
         if (b->place == IN_OBJECT && b->pending[0] == '\0')
-                return wrong_type(b, "map[string]interface {}", 23);
-        return is_misplaced(b, "map[string]interface {}", &r) ? r : 1;
+                return wrong_type(b, OBJECT_TYPE, strlen(OBJECT_TYPE));
+        return is_misplaced(b, OBJECT_TYPE, &r) ? r : 1;
 }
 
 static int on_open_array(void *arg) {
@@ -447,7 +467,7 @@ static int on_open_array(void *arg) {
                 b->elements = 0;
                 return begin_statement(b);
         }
-        if (is_misplaced(b, "[]interface {}", &r))
+        if (is_misplaced(b, LIST_TYPE, &r))
                 return r;
         b->before_bytes = b->place;
         b->place = IN_BYTES;
@@ -514,6 +534,7 @@ static void stop_invalid(json_body *b) {
         const size_t used = strlen(text);
         if (b->place == AT_TOP && b->reader.problem != NULL) /* probably plain SQL */
                 (void) snprintf(text + used, sizeof text - used, ". Send an array of statements: [\"SELECT 1\"]");
+        b->result.reason[0] = '\0';
         (void) stop(b, text);
 }
 

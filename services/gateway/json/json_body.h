@@ -18,6 +18,7 @@ typedef struct json_body_result {
         bool refused_pragma;     /* a statement is a refused pragma: core/sql_hint.h */
         bool is_empty;           /* its only problem is that the list has no statements */
         char problem[JSON_BODY_PROBLEM_BYTES]; /* not empty: the text of a 400 */
+        char reason[JSON_BODY_PROBLEM_BYTES];  /* not empty: the place and the remedy, which that text lacks */
 } json_body_result;
 
 rq_err json_body_new(json_body **ret_body); /* Errors: RQ_ENOMEM */

@@ -5,7 +5,7 @@
 
 #include "server/http_conn.h"
 
-/* text: a constant, or NULL for none. */
+/* text: nothing that a client has sent; NULL: none. */
 void reason_add(http_conn *conn, const char *text);
 
 /* Adds the hint that proto/hints.h has for this refusal, if any. */
