@@ -447,7 +447,7 @@ paths:
         '403': {$ref: '#/components/responses/Foreign'}
         '404': {$ref: '#/components/responses/NotFound'}
         '408': {$ref: '#/components/responses/Late'}
-        '409': {description: 'A serialization conflict rolled the transaction back. After a deferred foreign key violation, it is still open'}
+        '409': {description: 'A serialization conflict rolled the transaction back, or a concurrent transaction lost a race for a unique key. After a deferred foreign key violation, it is still open'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '421': {description: 'The transaction belongs to another node, and the user may not write'}

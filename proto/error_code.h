@@ -145,4 +145,15 @@ error_effect error_code_effect(error_code code);
 /* The primary code of one of SQLite's; ERROR_SQLITE_ERROR for rq's own. */
 error_code error_code_primary(error_code code);
 
+/* Whether a UNIQUE or PRIMARY KEY constraint has failed. */
+static inline bool error_code_is_duplicate_key(error_code code) {
+        return code == ERROR_SQLITE_CONSTRAINT_UNIQUE || code == ERROR_SQLITE_CONSTRAINT_PRIMARYKEY ||
+               code == ERROR_SQLITE_CONSTRAINT_ROWID;
+}
+
+/* For the error of a request as a whole: whether a commit has kept nothing because of another client's write. */
+static inline bool error_code_is_lost_race(error_code request_error) {
+        return request_error == ERROR_TRANSACTION_CONFLICT || error_code_is_duplicate_key(request_error);
+}
+
 #endif

@@ -164,13 +164,16 @@ static void run_member(exchange *ex, write_lock *lock, queue_member *m, const in
                 send_step(ex);
 }
 
-static bool may_be_concurrent(const exchange *ex) {
-        const gateway *gw = ex->gw;
+static bool has_concurrent_mode(const exchange *ex) {
         const sql_begin_mode mode = ex->op->begin_mode;
-        return gw->node.role == ROLE_LEADER && gw->node.feature_level >= ID_FLOORS_LEVEL &&
-               (mode == SQL_BEGINS_CONCURRENT ||
-                (mode != SQL_BEGINS_EXCLUSIVE &&
-                 database_transaction_mode(gw, ex->params.database) == TRANSACTIONS_CONCURRENT));
+        return mode == SQL_BEGINS_CONCURRENT ||
+               (mode != SQL_BEGINS_EXCLUSIVE &&
+                database_transaction_mode(ex->gw, ex->params.database) == TRANSACTIONS_CONCURRENT);
+}
+
+static bool may_be_concurrent(const exchange *ex) {
+        const node_view *node = &ex->gw->node;
+        return node->role == ROLE_LEADER && node->feature_level >= ID_FLOORS_LEVEL && has_concurrent_mode(ex);
 }
 
 /* A member keeps its place for as long as it would have kept the lock. Without memory, it gets none. */
@@ -191,6 +194,7 @@ static void admit(exchange *ex, const writer *w) {
 void writers_begin(exchange *ex) {
         operation *op = ex->op;
         op->restart = writers_begin;
+        op->interactive.is_concurrent = has_concurrent_mode(ex);
         op->interactive.floor_count = 0;
         if (!ex->may_write) {
                 send_step(ex);

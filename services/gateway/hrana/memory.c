@@ -292,7 +292,7 @@ rq_err hrana_memory_note(hrana_memory *m, const call_result *result) {
         RQ_CLEANUP(rq_buf_done) rq_buf old = {0};
         rq_bytes document = result->document;
         /* These leave no record of their own, so the next write records them. */
-        const bool did_nothing = result->fields.error == ERROR_TRANSACTION_CONFLICT ||
+        const bool did_nothing = error_code_is_lost_race(result->fields.request_error) ||
                                  result->fields.error == ERROR_OVERLOADED ||
                                  result->fields.request_error == ERROR_DISK_FULL,
                    has_record = result->via_log && !(m->keeps_order && did_nothing);

@@ -216,7 +216,7 @@ rq_err message_send_chunk(ipc_link *link, const message_chunk *c) {
 
 static size_t query_room(const message_query *q) {
         return FIXED_BYTES_MAX + statements_size(q->statements, STATEMENTS_OF_QUERY) + q->export.size +
-               q->session.size + q->user.size + q->rights.size + 13 * WIRE_VARINT_BYTES_MAX +
+               q->session.size + q->user.size + q->rights.size + 14 * WIRE_VARINT_BYTES_MAX +
                q->interactive.floor_count * (size_t) FLOOR_BYTES_MAX;
 }
 
@@ -228,9 +228,9 @@ static uint8_t *put_floor(uint8_t *p, uint32_t field, const id_floor *floor) {
 }
 
 /* Interactive: id 1, step 2, step_budget 3, clock_start_us 4, write_lock 5, feature_level 6, cluster_time_us 7,
- * floors 8. */
+ * floors 8, is_concurrent 9. */
 static uint8_t *put_interactive(uint8_t *p, const message_interactive *i) {
-        uint8_t fields[2 + RQ_UUID_BYTES + 6 * (1 + WIRE_VARINT_BYTES_MAX) + ID_FLOORS_MAX * FLOOR_BYTES_MAX], *end;
+        uint8_t fields[2 + RQ_UUID_BYTES + 7 * (1 + WIRE_VARINT_BYTES_MAX) + ID_FLOORS_MAX * FLOOR_BYTES_MAX], *end;
         end = wire_put_bytes(fields, 1, i->id.bytes, RQ_UUID_BYTES);
         end = wire_put_number(end, 2, (uint64_t) (i->step - STEP_RUN));
         end = wire_put_number(end, 3, i->step_budget);
@@ -240,6 +240,7 @@ static uint8_t *put_interactive(uint8_t *p, const message_interactive *i) {
         end = wire_put_number(end, 7, i->cluster_time_us);
         for (size_t n = 0; n < i->floor_count; n++)
                 end = put_floor(end, 8, &i->floors[n]);
+        end = wire_put_number(end, 9, i->is_concurrent);
         return wire_put_message(p, 12, rq_bytes_of(fields, (size_t) (end - fields)));
 }
 

@@ -71,6 +71,7 @@ typedef struct message_interactive {
         message_lock lock;
         uint32_t feature_level;
         uint64_t cluster_time_us;
+        bool is_concurrent;
         uint8_t floor_count;
         id_floor floors[ID_FLOORS_MAX];
 } message_interactive;

@@ -48,7 +48,8 @@ static void finish(exchange *ex, const call_result *result) {
         ex->op->has_ended = result->ended; /* or the lock's next holder would wait for it through the log */
         if (result->ended && result->via_log && result->status == 200)
                 writers_end(ex->gw, ex->params.database, transaction,
-                            result->fields.error == ERROR_TRANSACTION_CONFLICT ? WRITER_CONFLICTED : WRITER_COMMITTED);
+                            error_code_is_lost_race(result->fields.request_error) ? WRITER_CONFLICTED
+                                                                                  : WRITER_COMMITTED);
         else if (own.kind == CALL_ROLLBACK)
                 writers_end(ex->gw, ex->params.database, transaction, WRITER_ROLLED_BACK);
         else if (result->ended || (own.kind == CALL_BEGIN && result->status != 200))

@@ -4,6 +4,7 @@
 
 #include "base/cleanup.h"
 #include "clash.h"
+#include "json/json_tree.h"
 #include "messages/statement.h"
 #include "request/reasons.h"
 #include "request/tally.h"
@@ -63,8 +64,30 @@ static error_code code_of(const call_result *done) {
         }
 }
 
-static bool is_conflict(const session_work *w, const call_result *done) {
-        return (w->kind == CALL_COMMIT || w->kind == CALL_RESOLVE) && done->fields.error == ERROR_TRANSACTION_CONFLICT;
+/* Whether a commit has met a conflict, or a duplicate key that its statement had not met. */
+static bool has_lost_race(const session_work *w, const call_result *done) {
+        return (w->kind == CALL_COMMIT || w->kind == CALL_RESOLVE) &&
+               error_code_is_lost_race(done->fields.request_error);
+}
+
+/* The document may have been written for another protocol, so only its message is used. That may contain any name. */
+static void report_lost_race(session_work *w, session_result *result) {
+        const error_code error = result->call->fields.request_error;
+        const rq_bytes message = result_outline_of(result->call->document).request.message;
+        char problem[JSON_TREE_PROBLEM_BYTES];
+        const json_node *text = NULL;
+        rq_arena *arena = message.size > 0 ? rq_arena_new() : NULL;
+        const bool is_read = arena != NULL &&
+                             json_tree_read(arena, rq_bytes_of(message.data - 1, message.size + 2), &text,
+                                            problem) >= 0 && problem[0] == '\0';
+        const bool is_conflict = error == ERROR_TRANSACTION_CONFLICT;
+        result->refusal = is_read ? (const char *) text->text.data : is_conflict ? CLASH_TEXT : "constraint failed";
+        result->code = is_conflict ? ERROR_SQLITE_BUSY : ERROR_SQLITE_CONSTRAINT;
+        result->error = error;
+        w->reason = w->reason ?: result->call->advice;
+        tally_failure(w->client, error);
+        w->protocol->on_result(w, result);
+        (void) rq_arena_free(arena);
 }
 
 /* A node puts a transaction that it does not know in doubt. Running it again fails in the same way, if the cause is a
@@ -92,13 +115,9 @@ static void respond(session_work *w, session_action action, const call_result *d
                 result.code = code_of(done);
                 result.error = done->fields.error;
                 result.status = done->status;
-        } else if (action == DO_REPORT && is_conflict(w, done)) {
-                const rq_bytes message = result_outline_of(done->document).request.message; /* one of clash.h */
-                (void) snprintf(text, sizeof text, "%.*s", (int) message.size, (const char *) message.data);
-                result.refusal = message.size > 0 ? text : CLASH_TEXT;
-                result.code = ERROR_SQLITE_BUSY;
-                result.error = ERROR_TRANSACTION_CONFLICT;
-                w->reason = w->reason ?: done->advice;
+        } else if (action == DO_REPORT && has_lost_race(w, done)) {
+                report_lost_race(w, &result);
+                return;
         } else if (w->rest.size > 0 && (action == DO_SUCCEED || done->fields.error == ERROR_NONE)) {
                 w->text = RQ_TAKE(w->rest, (rq_bytes) {0});
                 w->part++;
@@ -201,7 +220,7 @@ static void complete(session_work *w, const call_result *done) {
         session *s = w->session;
         const session_event outcome = outcome_of(w, done);
         const bool is_step = call_is_step(w->kind);
-        if (done->status == 200 && !is_conflict(w, done)) /* after a conflict, the state is what the client has seen */
+        if (done->status == 200 && !has_lost_race(w, done)) /* else the state is what the client has seen */
                 session_update_state(s, done->fields.session);
         else if (!is_step && done->via_log && (done->status == 504 || done->status == 500))
                 session_lose_counters(s);

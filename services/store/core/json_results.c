@@ -219,8 +219,10 @@ void json_end(json_writer *w, const char *error) {
         /* A disallowed pragma keeps the general code that version 0.3 gave it. */
         const bool is_denial = code == ERROR_SQLITE_READONLY ||
                                (code == ERROR_SQLITE_AUTH && strcmp(error, "disallowed pragma") != 0);
+        const bool is_of_statement = is_denial || error_code_is_duplicate_key(code);
         if (w->options.codes && w->options.typed)
-                put_member(w, "\"code\"", error_code_name(is_denial ? code : ERROR_SQLITE_ERROR));
+                put_member(w, "\"code\"",
+                           error_code_name(is_of_statement ? error_code_primary(code) : ERROR_SQLITE_ERROR));
         if (w->options.codes)
                 put_member(w, w->options.typed ? "\"extended_code\"" : "\"code\"", error_code_name(code));
 }

@@ -68,13 +68,16 @@ static const char *run_steps(request_run *r, const record_header *header) {
                 r->met_write_budget = false;
                 id_floors floors;
                 id_floors_begin(&floors, r->c->db, step->floors, r->c->level >= ID_FLOORS_LEVEL ? step->n_floors : 0);
+                if (r->c->level >= SQL_RULES_0_7)
+                        r->duplicates = duplicate_keys_of_step(step, &floors);
                 request_run_step(r);
                 id_floors_end(r->c->db);
+                r->duplicates.floors = NULL;
                 if (r->error < 0 || r->again_alone) {
                         request_run_abandon(r);
                         return NULL;
                 }
-                same = request_run_is_open(r) && r->answers == step->answers;
+                same = request_run_is_open(r) && r->answers == step->answers && !r->duplicates.is_found;
                 denied = !same && r->denials > step->denials; /* a privilege was revoked since the step */
                 is_too_large = !same && r->met_write_budget; /* the view's budget is only an estimate */
                 if (!same && r->inserted)
@@ -99,6 +102,10 @@ static const char *run_steps(request_run *r, const record_header *header) {
         if (is_too_large) {
                 request_run_count(r, SQLITE_FULL, 0, 0);
                 return request_run_fail(r, ERROR_WRITE_TOO_LARGE, write_budget_text);
+        }
+        if (r->duplicates.message != NULL && conflict_text(r) == clash) {
+                request_run_count(r, SQLITE_CONSTRAINT, 0, 0);
+                return request_run_fail(r, r->duplicates.code, r->duplicates.message);
         }
         request_run_count(r, SQLITE_BUSY, 0, 0);
         return request_run_fail(r, ERROR_TRANSACTION_CONFLICT, conflict_text(r));
@@ -174,7 +181,7 @@ static const char *why_not_again(const Rq__SqlEntry *entry, rq_bytes kept, error
         }
         if (entry->n_steps > 0 && !rq_bytes_equal(before, told_before(entry))) {
                 const error_code first = result_status_of_document(answer).request_error;
-                if (first == ERROR_DISK_FULL || first == ERROR_WRITE_SKIPPED)
+                if (first == ERROR_DISK_FULL || first == ERROR_WRITE_SKIPPED || error_code_is_lost_race(first))
                         return NULL;
                 const bool was_done = first != ERROR_NOT_COMMITTED;
                 *ret_code = was_done ? ERROR_ALREADY_APPLIED : ERROR_TRANSACTION_CONFLICT;
@@ -791,7 +798,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 if (r.notes != NULL)
                         settle_guards(&r);
                 /* Nothing was done, and the client may try again under its own key. */
-                const bool nothing_done = problem == clash || problem == settings_clash ||
+                const bool nothing_done = (problem != NULL && error_code_is_lost_race(r.request_code)) ||
                                           (obstacle_is_too_large(c->obstacle, header->index) && key.size > 0 &&
                                            !keeps_skip(c, entry->idempotency, time_us)),
                            may_come_again = nothing_done && key.size > 0 && key.data[0] != '\0';

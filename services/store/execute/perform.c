@@ -455,6 +455,40 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
                 cascade_guard_note_statement(r, st);
 }
 
+static bool met_duplicate_key(const request_run *r, const step_result *result) {
+        return r->error >= 0 && !r->again_alone && result->code == SQLITE_CONSTRAINT &&
+               error_code_is_duplicate_key(sql_error_code(result->extended_code));
+}
+
+/* At a commit, a write that had succeeded has met a duplicate key. If a floor has raised its ids, a serial run would
+ * have had others, as would the rows that its triggers derive from them. So it must also fail without floors. */
+static void confirm_duplicate_key(request_run *r, statement *st, bool last, step_result *result) {
+        r->duplicates.is_found = true;
+        if (r->duplicates.floors->has_raised && !r->ended) {
+                (void) sqlite3_reset(st->stmt);
+                unit_end_statement(r, false);
+                id_floors_end(r->c->db);
+                unit_begin_statement(r);
+                *result = (step_result) { .code = SQLITE_DONE };
+                if (r->error >= 0)
+                        run_in_unit(r, st, false, last, result);
+        }
+        if (met_duplicate_key(r, result))
+                r->error = duplicate_keys_keep_error(&r->duplicates, r->c->arena, sql_error_code(result->extended_code),
+                                                     result->problem);
+}
+
+/* run_in_unit() for a write in a step of a transaction. */
+static void write_in_step(request_run *r, statement *st, bool last, step_result *result) {
+        const uint64_t digest = r->answers;
+        const bool had_succeeded = duplicate_keys_expect_success(&r->duplicates, digest);
+        run_in_unit(r, st, false, last, result);
+        if (had_succeeded && met_duplicate_key(r, result))
+                confirm_duplicate_key(r, st, last, result);
+        else if (r->error >= 0 && result->problem == NULL)
+                r->error = duplicate_keys_record(&r->duplicates, digest);
+}
+
 static void answer_done(const request_run *r, const step_result *result, bool last) {
         if (result->rows_begun) {
                 json_note_changes(r->json, result->changes, result->inserted, result->last_id);
@@ -490,7 +524,9 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
                         return run_next_of(r, true);
                 if (in_open)
                         unit_begin_statement(r);
-                if (r->error >= 0)
+                if (r->error >= 0 && in_open && r->digests && !st->readonly)
+                        write_in_step(r, st, last, &result);
+                else if (r->error >= 0)
                         run_in_unit(r, st, own_unit, last, &result);
                 if (r->error < 0 || r->again_alone)
                         return run_next_of(r, true);

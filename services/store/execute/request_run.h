@@ -6,6 +6,7 @@
 #define RQ_STORE_REQUEST_RUN_H
 
 #include "execute/applier_entry.h"
+#include "execute/duplicate_keys.h"
 #include "execute/write_refusal.h"
 #include "log_entry.pb-c.h"
 #include "sqlite/stmt_rows.h"
@@ -70,6 +71,7 @@ typedef struct request_run {
         bool inserted;       /* a statement has reported a new rowid; the caller resets it */
         bool digests;        /* what the client is told is digested, into */
         uint64_t answers;    /* this digest (execute/answer_digest.h) */
+        duplicate_keys duplicates; /* of the step at hand */
         const statement *shown; /* whose rows are being answered */
         uint64_t rows;       /* that the current statement has produced */
         int spill_fd;

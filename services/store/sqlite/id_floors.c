@@ -32,11 +32,13 @@ static sqlite3_int64 choose(void *arg, const char *table, sqlite3_int64 choice) 
         if (f->generated[i].count == 0 || id < f->to_record[i])
                 f->to_record[i] = id;
         note(&f->generated[i], id);
+        f->has_raised |= id != choice;
         return id;
 }
 
 void id_floors_begin(id_floors *f, sqlite3 *db, Rq__IdFloor *const *floors, size_t count) {
         f->count = count < ID_FLOORS_MAX ? count : ID_FLOORS_MAX;
+        f->has_raised = false;
         for (size_t i = 0; i < f->count; i++) {
                 f->floors[i] = (id_floor) { .table = floors[i]->table, .id = floors[i]->id, .skip = floors[i]->skip };
                 f->generated[i] = (id_range) {0};

@@ -13,6 +13,7 @@ typedef struct id_floors {
         id_range generated[ID_FLOORS_MAX];
         /* The floor that reproduces those ids, even if higher rows are deleted before the entry runs. */
         int64_t to_record[ID_FLOORS_MAX];
+        bool has_raised;                /* an id was above SQLite's own choice */
 } id_floors;
 
 /* f must stay where it is until id_floors_end(). Its fields remain valid after that. */

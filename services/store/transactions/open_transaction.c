@@ -78,6 +78,7 @@ open_transaction *open_transaction_free(open_transaction *t) {
                 entry_context_done(&t->context);
         (void) view_free(t->view);
         rq_buf_done(&t->entry);
+        rq_buf_done(&t->before_writes);
         rq_buf_done(&t->rules.rights);
         session_tables_done(&t->tables);
         free(t);
@@ -197,6 +198,7 @@ rq_err open_transaction_begin(open_transaction *t) {
         t->schema_index = applied_index;
         t->begun = true;
         t->may_try = true;
+        t->is_concurrent = false;
         return start_on_view(t);
 }
 
@@ -218,6 +220,8 @@ static rq_err note_step(open_transaction *t, const Rq__Request *query, uint64_t 
         step.seed = seed;
         step.answers = t->run.answers;
         step.denials = t->run.denials;
+        step.before_writes = (void *) t->before_writes.data;
+        step.n_before_writes = t->before_writes.size / sizeof(uint64_t);
         Rq__IdFloor floors[ID_FLOORS_MAX], *used[ID_FLOORS_MAX];
         step.floors = used;
         for (size_t i = 0; i < t->ids.count; i++) {
@@ -344,6 +348,9 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->no_writes = write_refusal_of(query);
         r->is_read_only = query->interactive->is_read_only;
         r->answers = 0;
+        t->before_writes.size = 0;
+        r->duplicates.recorded = t->is_concurrent && feature_level_of(t, query) >= SQL_RULES_0_7 ? &t->before_writes
+                                                                                                 : NULL;
         r->writes = r->needs_log = r->inserted = false;
         r->only_temporary = t->once && r->no_writes == NULL;
         r->transaction = t->once && query->transaction;
@@ -477,6 +484,7 @@ bool open_transaction_has_rules_of(const open_transaction *t, const Rq__Request 
 
 const char *open_transaction_enter(open_transaction *t, const Rq__Request *query) {
         statements_set_rights(t->context.statements, request_rights(query));
+        t->is_concurrent |= query->interactive->is_concurrent;
         if (t->entry.size > 0) {
                 t->may_try &= open_transaction_has_rules_of(t, query);
                 return NULL;

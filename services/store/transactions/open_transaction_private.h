@@ -32,6 +32,7 @@ struct open_transaction {
         bool once;               /* the statements stand for themselves, and may yet become an entry */
         const char *request_problem; /* of such statements as a whole, or NULL */
         char problem[TRANSACTION_PROBLEM_BYTES];
+        bool is_concurrent;      /* as its BEGIN has said */
         bool answer_is_entry;
         bool commits_setting;    /* its commit changes the session's state, and has no entry that would return that */
 
@@ -44,6 +45,7 @@ struct open_transaction {
         /* For the step at hand. */
         const Rq__Request *query;
         id_floors ids;
+        rq_buf before_writes;    /* execute/duplicate_keys.h */
         const atomic_bool *stop;
         uint64_t deadline_us, rows, bytes_sent;
         transaction_send send;

@@ -80,6 +80,7 @@ bool open_transaction_repeat(open_transaction *t, const open_transaction *old, c
                 return false;
         Rq__Request first = *query;
         first.session = done->session;
+        t->is_concurrent = old->is_concurrent;
         const bool same = old->entry.size == 0 ||
                           (open_transaction_enter(t, &first) == NULL && replay(t, done, query, stop));
         rq__sql_entry__free_unpacked(done, NULL);

@@ -94,6 +94,18 @@ def serial_difference(databases, base, foreign_keys, clients):
         return content_difference(databases, base, model.db)
 
 
+def lost_a_key(foreign_keys, committed, loser):
+    """Whether the error of the loser's COMMIT is its first outcome that differs in a serial run, at a statement that had succeeded."""
+    error = loser.done[-1][1]
+    with closing(Model(foreign_keys, is_hrana=False)) as model:
+        for sql, _ in (step for client in committed for step in client.done):
+            model.statement(sql)
+        for sql, actual in loser.done[:-1]:
+            if not agree(expected := model.statement(sql), actual):
+                return isinstance(actual, Result) and expected == error and error.message.startswith("UNIQUE constraint failed")
+    return False
+
+
 def run(databases, protocol, case):
     base, log = databases.prepare(case.concurrent, case.foreign_keys), []
     with closing(protocol(databases.endpoint(case.proxy, 0), base)) as first, closing(protocol(databases.endpoint(case.proxy, 1), base)) as second:
@@ -109,7 +121,8 @@ def run(databases, protocol, case):
     committed = [client for client in clients if client.has_committed()]
     for client in clients:
         sql, outcome = client.done[-1]
-        if client not in committed and not is_conflict(outcome) and outcome.code != "SQLITE_CONSTRAINT_FOREIGNKEY":
+        if client not in committed and not is_conflict(outcome) and outcome.code != "SQLITE_CONSTRAINT_FOREIGNKEY" and \
+                not (case.concurrent and lost_a_key(case.foreign_keys, committed, client)):
             return Verdict(("%s: %s" % (client.name, sql), "a commit or a conflict", outcome), set(), [], log)
     found = [serial_difference(databases, base, case.foreign_keys, order) for order in permutations(committed)]
     return Verdict(found[0] if all(found) else None, {("no commit", "one commit", "two commits")[len(committed)]}, [], log)

@@ -484,6 +484,37 @@ static void test_the_golden_entry_by_level(void **state) {
         }
 }
 
+/* The sample's step updates an account, and then inserts the account 8. */
+static void test_a_duplicate_key_by_level(void **state) {
+        static const struct { uint32_t level; const char *other; error_code error; } cases[] = {
+                { SQL_RULES_0_7, "DELETE FROM account WHERE id = 2", ERROR_NONE },
+                { SQL_RULES_0_7, "INSERT INTO account VALUES(8, 1)", ERROR_SQLITE_CONSTRAINT_PRIMARYKEY },
+                { SQL_RULES_0_6, "INSERT INTO account VALUES(8, 1)", ERROR_TRANSACTION_CONFLICT },
+                { SQL_RULES_0_7, "UPDATE account SET id = 8 WHERE id = 1", ERROR_TRANSACTION_CONFLICT },
+        };
+        uint8_t sample[256];
+        FILE *f = fopen(RQ_GOLDEN_DIR "/sql-entry-writes-v1.bin", "rb");
+        (void) state;
+        assert_non_null(f);
+        const size_t size = fread(sample, 1, sizeof sample, f);
+        (void) fclose(f);
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+                bench *b = bench_new();
+                bench_open(b);
+                b->feature_level = cases[i].level;
+                entry(b, SCHEMA);
+                entry(b, cases[i].other);
+                queue_kind(b, RECORD_SQL, RECORD_CRITICAL, rq_bytes_of(sample, size));
+                request(b, "SELECT count(*) FROM account WHERE id = 1 AND v = 1");
+                assert_int_equal(run_queued(b, 0), RQ_OK);
+                assert_int_equal(b->out.results[2].status.request_error, cases[i].error);
+                char *text = answers(b);
+                assert_non_null(strstr(text, cases[i].error == ERROR_NONE ? "[[1]]" : "[[0]]"));
+                free(text);
+                bench_free(b);
+        }
+}
+
 int main(void) {
 #define IN_WORLD(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
         const struct CMUnitTest tests[] = {
@@ -493,6 +524,7 @@ int main(void) {
                 IN_WORLD(test_a_lone_client_gets_the_ids_of_sqlite),
                 IN_WORLD(test_what_commits_is_serial_on_plain_sqlite),
                 cmocka_unit_test(test_the_golden_entry_by_level),
+                cmocka_unit_test(test_a_duplicate_key_by_level),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
