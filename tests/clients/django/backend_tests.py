@@ -440,6 +440,18 @@ class InConcurrentDatabase(WithTable):
         self.assertEqual(begins(sent), [])
         self.assert_begins_with("EXCLUSIVE", "BEGIN EXCLUSIVE")
 
+    def test_get_or_create_loses_a_race(self):
+        """The other row arrives between the INSERT and the COMMIT, so the COMMIT reports the constraint."""
+        def race(execute, sql, *arguments):
+            result = execute(sql, *arguments)
+            if sql.startswith("INSERT"):
+                run(other(), "INSERT INTO tests_event(id, day) VALUES(7, '2020-01-01')")
+            return result
+
+        with connection.execute_wrapper(race):
+            event, created = Event.objects.get_or_create(id=7)
+        self.assertEqual((event.day, created), (dt.date(2020, 1, 1), False))
+
 
 if __name__ == "__main__":
     unittest.main()
