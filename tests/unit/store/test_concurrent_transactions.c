@@ -457,14 +457,19 @@ static void test_what_commits_is_serial_on_plain_sqlite(void **state) {
         }
 }
 
+static size_t read_sample(const char *path, uint8_t *to, size_t size_max) {
+        FILE *f = fopen(path, "rb");
+        assert_non_null(f);
+        const size_t size = fread(to, 1, size_max, f);
+        (void) fclose(f);
+        return size;
+}
+
 /* The sample inserts an order under the floor 2. Version 0.5 ignores floors, so below their level all nodes must. */
 static void test_the_golden_entry_by_level(void **state) {
         uint8_t sample[256];
-        FILE *f = fopen(RQ_GOLDEN_DIR "/sql-entry-floors-v1.bin", "rb");
+        const size_t size = read_sample(RQ_GOLDEN_DIR "/sql-entry-floors-v1.bin", sample, sizeof sample);
         (void) state;
-        assert_non_null(f);
-        const size_t size = fread(sample, 1, sizeof sample, f);
-        (void) fclose(f);
         for (uint32_t level = ID_FLOORS_LEVEL - 1; level <= ID_FLOORS_LEVEL; level++) {
                 const bool knows = level == ID_FLOORS_LEVEL;
                 bench *b = bench_new();
@@ -484,7 +489,9 @@ static void test_the_golden_entry_by_level(void **state) {
         }
 }
 
-/* The sample's step updates an account, and then inserts the account 8. */
+/* Its step updates an account, and then inserts the account 8. */
+#define WRITES_SAMPLE RQ_GOLDEN_DIR "/sql-entry-writes-v1.bin"
+
 static void test_a_duplicate_key_by_level(void **state) {
         static const struct { uint32_t level; const char *other; error_code error; } cases[] = {
                 { SQL_RULES_0_7, "DELETE FROM account WHERE id = 2", ERROR_NONE },
@@ -493,11 +500,8 @@ static void test_a_duplicate_key_by_level(void **state) {
                 { SQL_RULES_0_7, "UPDATE account SET id = 8 WHERE id = 1", ERROR_TRANSACTION_CONFLICT },
         };
         uint8_t sample[256];
-        FILE *f = fopen(RQ_GOLDEN_DIR "/sql-entry-writes-v1.bin", "rb");
+        const size_t size = read_sample(WRITES_SAMPLE, sample, sizeof sample);
         (void) state;
-        assert_non_null(f);
-        const size_t size = fread(sample, 1, sizeof sample, f);
-        (void) fclose(f);
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
                 bench *b = bench_new();
                 bench_open(b);
@@ -515,6 +519,36 @@ static void test_a_duplicate_key_by_level(void **state) {
         }
 }
 
+/* A follower may propose an entry twice. The first one leaves a record only under the transaction's own key. */
+static void test_a_lost_race_is_not_applied_the_second_time(void **state) {
+        static const uint8_t keys[] = { 0x12, 10, 0x0a, 1, 'k', 0x1a, 1, 'b', 0x22, 2, 0, 't' }; /* with `before` */
+        static const uint8_t codes[] = { 0xd0, 0x01, 1 };
+        static const struct { const char *other; error_code error; } cases[] = {
+                { "INSERT INTO account VALUES(8, 1)", ERROR_SQLITE_CONSTRAINT_PRIMARYKEY },
+                { "DELETE FROM account", ERROR_TRANSACTION_CONFLICT },
+        };
+        uint8_t body[256];
+        (void) state;
+        memcpy(body, keys, sizeof keys);
+        memcpy(body + sizeof keys, codes, sizeof codes);
+        const size_t head = sizeof keys + sizeof codes;
+        const size_t size = head + read_sample(WRITES_SAMPLE, body + head, sizeof body - head);
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+                bench *b = bench_new();
+                bench_open(b);
+                b->feature_level = SQL_RULES_0_7;
+                entry(b, SCHEMA);
+                entry(b, cases[i].other);
+                queue_kind(b, RECORD_SQL, RECORD_CRITICAL, rq_bytes_of(body, size));
+                queue_kind(b, RECORD_SQL, RECORD_CRITICAL, rq_bytes_of(body, size));
+                assert_int_equal(run_queued(b, 0), RQ_OK);
+                assert_int_equal(b->out.results[2].status.request_error, cases[i].error);
+                assert_int_equal(b->out.results[3].status.request_error, cases[i].error);
+                free(answers(b));
+                bench_free(b);
+        }
+}
+
 int main(void) {
 #define IN_WORLD(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
         const struct CMUnitTest tests[] = {
@@ -525,6 +559,7 @@ int main(void) {
                 IN_WORLD(test_what_commits_is_serial_on_plain_sqlite),
                 cmocka_unit_test(test_the_golden_entry_by_level),
                 cmocka_unit_test(test_a_duplicate_key_by_level),
+                cmocka_unit_test(test_a_lost_race_is_not_applied_the_second_time),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
 }
