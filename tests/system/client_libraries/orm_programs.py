@@ -42,6 +42,8 @@ SCHEMA = ["CREATE TABLE products(id INTEGER PRIMARY KEY, price INTEGER NOT NULL,
           "CREATE TABLE lines(id INTEGER PRIMARY KEY, order_id INTEGER NOT NULL REFERENCES orders ON DELETE CASCADE, product_id INTEGER NOT NULL REFERENCES products,"
           " quantity INTEGER NOT NULL)",
           "CREATE INDEX lines_of_order ON lines(order_id)"]
+# A dozen processes that each serve a hundred requests would spend much of their time in the optimizing compilers.
+SHORT_LIVED = ["--no-opt", "--liftoff-only"]
 Message = dict[str, Any]
 
 
@@ -95,7 +97,7 @@ def prepare(orm: Orm, folder: str, url: str) -> list[str]:
         return ["./shop", "sql" if orm is DATABASE_SQL else "gorm"]
     if orm.title == "Prisma":
         run(["npx", "prisma", "generate", "--schema", "schema.prisma"], folder)
-    return [interpreter, orm.name + "_shop" + suffix]
+    return [interpreter, *([] if orm.is_python else SHORT_LIVED), orm.name + "_shop" + suffix]
 
 
 def price(product: int) -> int:
