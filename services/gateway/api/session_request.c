@@ -386,6 +386,7 @@ void session_request_start(exchange *ex, request_plan plan, bool as_query) {
         r->stream.session.gw = ex->gw;
         session_work_init(&r->work, &protocol, &r->stream.session, ex);
         ex->op->as_query = as_query;
+        ex->op->may_write_later = as_query && ex->may_write;
         r->may_write = ex->may_write;
         r->pretty = ex->params.pretty;
         ex->params.pretty = false; /* the calls' documents are put together before that */

@@ -63,6 +63,7 @@ struct operation {
         bool typed;             /* values are returned with their types: Render.typed */
         bool describe;          /* no statement runs: Render.describe */
         bool as_query;          /* it is /db/query of a session, or a call for that */
+        bool may_write_later;   /* with as_query: its transaction may write through another route */
         bool in_read_transaction; /* it may not write because of BEGIN TRANSACTION READONLY */
         bool changes_no_rows;   /* its write cannot conflict with a transaction, so it ignores the write lock */
         bool ignores_read_only; /* of a load */

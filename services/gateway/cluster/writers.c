@@ -196,7 +196,7 @@ void writers_begin(exchange *ex) {
         op->restart = writers_begin;
         op->interactive.is_concurrent = has_concurrent_mode(ex);
         op->interactive.floor_count = 0;
-        if (!ex->may_write) {
+        if (!ex->may_write && !op->may_write_later) {
                 send_step(ex);
                 return;
         }

@@ -303,6 +303,7 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         op->describe = c->describe;
         op->request_mode = true;
         op->as_query = client->op->as_query;
+        op->may_write_later = client->op->may_write_later && !c->reads_only;
         op->in_read_transaction = c->reads_only && client->may_write;
         /* Without statements it is a fence, or asks whether a commit happened: often that of the lock's holder. */
         op->changes_no_rows = c->is_setting || c->kind == CALL_RESOLVE ||

@@ -43,6 +43,23 @@ def every_begin_takes_the_lock(c):
     c.check(not write.done() and ask(nodes[0], "DELETE", "%s/db/tx/%s" % (BASE, name)).status == 200 and not write.result(), "/db/tx")
 
 
+def a_session_may_begin_with_a_query(c):
+    """A program sends its reads to /db/query, which cannot write itself."""
+    node, = start(c, 1, concurrent_database=False)
+
+    def send(route, state, sql):
+        answer = json.loads(ask(node, "POST", "%s/db/%s?session=%s" % (BASE, route, state), [sql], 60.0).body)
+        c.need("error" not in json.dumps(answer), "%s: %s" % (sql, answer))
+        return answer["session"]
+    for mode, begin in (("deferred", "BEGIN IMMEDIATE"), ("immediate", "BEGIN")):
+        choose(c, [node], mode)
+        state = send("query", send("execute", "", begin), READ)
+        write = blocked(node, plain, node, HOT)
+        c.need(not write.done(), "%s has not taken the lock" % begin)
+        send("execute", send("execute", state, HOT), "COMMIT")
+        write.result()
+
+
 def declared_transactions_take_no_lock(c):
     node, = start(c, 1, concurrent_database=False)
     choose(c, [node], "immediate")
@@ -151,6 +168,7 @@ def one_that_exceeds_the_timeout_is_told(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([every_begin_takes_the_lock, declared_transactions_take_no_lock, no_transaction_conflicts, a_conflict_names_the_setting,
-                         slow_deferred_transactions_commit, slow_concurrent_transactions_commit, one_that_exceeds_the_timeout_is_told],
+    sys.exit(cases.main([every_begin_takes_the_lock, a_session_may_begin_with_a_query, declared_transactions_take_no_lock,
+                         no_transaction_conflicts, a_conflict_names_the_setting, slow_deferred_transactions_commit,
+                         slow_concurrent_transactions_commit, one_that_exceeds_the_timeout_is_told],
                         cases.Case, cases.arguments(__doc__).parse_args()))
