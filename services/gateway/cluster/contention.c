@@ -4,7 +4,6 @@
 
 #include "base/checksum.h"
 #include "base/clock.h"
-#include "cluster/database_names.h"
 #include "cluster/write_locks.h"
 #include "messages/statement.h"
 
@@ -70,6 +69,7 @@ writer *contention_begin(const exchange *ex, bool is_concurrent) {
         }
         const uint64_t now_us = rq_clock_mono_us();
         *w = (writer) { .id = op->interactive.id, .held_us = now_us, .asks_for_lock = op->writes && !is_concurrent,
+                        .ignores_mode = op->begin_mode == SQL_BEGINS_CONCURRENT,
                         .run = { .begun_us = now_us, .is_concurrent = is_concurrent } };
         rq_list_append(&all->by_age, &w->node);
         if (w->asks_for_lock)
@@ -125,7 +125,7 @@ const char *contention_advice(const exchange *commit) {
         if (w->has_lost_lock && (w->asks_for_lock || w->commit_us - w->held_us > 2 * write_lock_brief_us(gw)))
                 return "It had lost the write lock, because it took longer than -transaction-turn-timeout or a node "
                        "failed. Move slow work out of the transaction, or raise that limit";
-        if (w->asks_for_lock || database_transaction_mode(gw, commit->params.database) == TRANSACTIONS_IMMEDIATE)
+        if (w->asks_for_lock || w->ignores_mode)
                 return NULL;
         return "To make transactions wait for each other instead, run: rqctl database transactions NAME immediate";
 }

@@ -18,7 +18,7 @@ typedef struct writer {
         uint64_t held_us;   /* when it began, or else when it last got the lock or a place */
         uint64_t commit_us; /* when its client asked to commit */
         /* Private. */
-        bool asks_for_lock;
+        bool asks_for_lock, ignores_mode;
         transaction_run run;
         rq_uuid id;
         rq_list node;

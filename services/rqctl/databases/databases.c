@@ -211,11 +211,24 @@ void control_database_limit(control *c, int count, char **words) {
                 control_done(c, "The database %s is limited to %s.", words[1], size_text(bytes, text));
 }
 
+static void show_transactions(control *c, const char *name) {
+        RQ_CLEANUP(reply_done) reply r = {0};
+        if (!change(c, "GET", name, "", "", &r))
+                return;
+        const transaction_mode mode = switch_is_on_in(r.root, DB_SETTING_CONCURRENT)  ? TRANSACTIONS_CONCURRENT
+                                      : switch_is_on_in(r.root, DB_SETTING_IMMEDIATE) ? TRANSACTIONS_IMMEDIATE
+                                                                                      : TRANSACTIONS_DEFERRED;
+        control_done(c, "Transactions in the database %s are %s.", name, transaction_mode_names[mode]);
+}
+
 void control_database_transactions(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         const setting_row *row = &setting_table[DB_SETTING_IMMEDIATE];
         char body[BODY_BYTES];
-        (void) count;
+        if (count < 3) {
+                show_transactions(c, words[1]);
+                return;
+        }
         (void) snprintf(body, sizeof body, "{\"%s\":\"%s\"}", row->name, words[2]);
         c->is_misused = !settings_set_transaction_mode(&(database_settings) {0}, words[2]);
         if (c->is_misused)

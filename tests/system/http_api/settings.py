@@ -159,6 +159,9 @@ def rqctl_chooses_and_switches_them(c: cases.Case) -> None:
     lines = rqctl(c, node, "database", "list")[1].splitlines()
     c.check([line.strip("|│ ").split()[0] for line in lines if "concurrent" in line] == ["default", "shop", "fast"], f"the list: {lines}")
     c.check([line.strip("|│ ").split()[0] for line in lines if "immediate" in line] == ["calm", "queued"], f"the list: {lines}")
+    for name, shown in (("plain", "deferred"), ("calm", "immediate"), ("default", "concurrent")):
+        said = rqctl(c, node, "database", "transactions", name)
+        c.check(said == (0, f"Transactions in the database {name} are {shown}.\n"), f"the mode of {name}: {said}")
     c.check("on in the database default: concurrent." in rqctl(c, node, "status")[1], "rqctl status")
     for words, status, text in (("concurrent shop yes", 2, "takes on or off"), ("concurrent none on", 1, 'no database "none"'),
                                 ("transactions shop on", 2, "takes deferred, immediate or concurrent, not on"),

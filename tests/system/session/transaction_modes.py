@@ -103,6 +103,11 @@ def a_conflict_names_the_setting(c):
         ask(node, "POST", path, [HOT], 60.0)
         response = ask(node, "POST", path + "/commit", timeout=60.0)
         c.check(json.loads(response.body)["error"] == CONFLICT and SETTING in str(response.headers), "%s: %s" % (mode, response.body))
+    tx = Tx(node, "BEGIN CONCURRENT")
+    tx.rows("SELECT v + 1 FROM stock")
+    plain(node, HOT)
+    tx.rows(HOT)
+    c.check((error := tx.send(hrana.execute("COMMIT"))[0])["message"] == CONFLICT, "no mode would help: %s" % error)
 
 
 @contextlib.contextmanager
