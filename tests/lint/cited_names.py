@@ -21,7 +21,7 @@ ELSEWHERE = {
     "install.sh", "cluster/*/data", "cluster/*.pem", "cluster/*.password", "cluster/*.profile", "cluster/*.json", "third_party/", "apt/", "dnf/", "build-release/",
     # of other projects
     "manage.py", "env.py", "drizzle.config.js", "begin_nested()", "executeUpdate()", "regexp_replace()", "sd_journal_sendv()", "commit_delay",
-    "database.mjs", "migrations.mjs", "removeColumn()", "afterCommit()", "database/sql",
+    "database.mjs", "database.py", "migrations.mjs", "removeColumn()", "afterCommit()", "database/sql",
 }
 SOURCE_FILE = re.compile(r"[\w*][\w*./-]*\.(?:c|h|py|go|js|mjs|sh|proto|patch|cmake|tla|md|\*)")
 PATH = re.compile(r"[a-z][\w-]*/[\w*./-]*")

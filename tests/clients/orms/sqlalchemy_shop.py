@@ -1,6 +1,6 @@
-"""The shop in SQLAlchemy. The modules connection and retry come from the manual."""
+"""The shop in SQLAlchemy. The modules database and retry come from the manual."""
 
-from connection import engine
+from database import engine
 from driver import SoldOut, serve
 from retry import run_transaction
 from sqlalchemy import ForeignKey, select, update

@@ -210,12 +210,18 @@ def missing(test):
     return None
 
 
+def write_example(title, folder, file, url):
+    """Some examples import the module `database`, which is the first example of an ORM's section."""
+    orm = "SQLAlchemy" if title == "pandas" else title
+    if orm in ("TypeORM", "Sequelize", "SQLAlchemy"):
+        write(folder, "database" + os.path.splitext(file)[1], addressed(example(orm), url))
+        write(folder, file, example(title, 1 if title == orm else 0))
+    else:
+        write(folder, file, addressed(example(title), url))
+
+
 def try_example(c, title, folder, file, command, node, where, url=None):
-    code = addressed(example(title), url or guide_form.url(node))
-    if title in ("TypeORM", "Sequelize"):   # Their first example is a module that the second imports.
-        write(folder, "database.mjs", code)
-        code = example(title, 1)
-    write(folder, file, code)
+    write_example(title, folder, file, url or guide_form.url(node))
     done = finished(command, folder, node)
     c.check(done.returncode == 0, "%s: exit code %d\n%s" % (where, done.returncode, done.stdout[-3000:]))
     left = node.client().request("POST", "/db/query?level=strong", '["SELECT name, stock FROM items"]').body
@@ -266,7 +272,7 @@ def sqlalchemy_with_table_grants(c):
     node.wait_ready()
     execute(node, MIGRATIONS[0])
     token = Caller(node).member("checkout", grant("select,insert,update", named_form.NAME, "items")).token
-    write(folder, file, addressed(example("SQLAlchemy"), guide_form.url(node)))
+    write_example("SQLAlchemy", folder, file, guide_form.url(node))
     done = finished(command, folder, node, DATABASE_TOKEN=token)
     c.check(done.returncode == 0 and query(node, "SELECT name, stock FROM items") == [("pen", 1)], done.stdout[-3000:])
 

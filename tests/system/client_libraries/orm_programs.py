@@ -68,7 +68,7 @@ class Orm:
 
 
 ORMS = [Orm("Django", languages.django, "from django.db import"),
-        Orm("SQLAlchemy", languages.sqlalchemy, "Base.metadata.create_all"),
+        Orm("SQLAlchemy", languages.sqlalchemy),
         Orm("Drizzle", languages.drizzle, "await db.run(", "export { db };\n"),
         Orm("Prisma", languages.prisma_packages, "await prisma.$executeRaw", "export { prisma };\n"),
         Orm("GORM", languages.gorm, "\tif err := db.AutoMigrate", "\treturn db\n}\n"),
@@ -198,11 +198,15 @@ def leader_in_use(cluster: Cluster, proxy: rqproxy.Proxy) -> Node:
     return wait_for("the proxy uses the leader", 30, lambda: proxy.current(cluster) is (leader := led(cluster)) and leader)
 
 
+def set_mode(c: cases.Case, node: Node, transactions: str) -> None:
+    response = ask(node, "PUT", named_form.base() + "/db/transactions", {"transactions": transactions})
+    c.need(response.status == 200, "the setting is changed: %r" % response.body)
+
+
 def started(c: cases.Case, transactions: str, flags: Sequence[str] = ()) -> tuple[Cluster, rqproxy.Proxy]:
     """Three nodes behind a proxy, and a database with this value of the setting `transactions`."""
     cluster = c.started(3, [*PATIENT, *flags])
-    response = ask(cluster[0], "PUT", named_form.base() + "/db/transactions", {"transactions": transactions})
-    c.need(response.status == 200, "the setting is changed: %r" % response.body)
+    set_mode(c, cluster[0], transactions)
     proxy = rqproxy.started(c, cluster, "-probe-timeout", "10s")
     leader_in_use(cluster, proxy)
     return cluster, proxy
