@@ -1,7 +1,7 @@
 // The manual's replacement for the package sqlite3, in database.mjs, does what Sequelize expects of it.
 import assert from "node:assert/strict";
 import { DataTypes, ForeignKeyConstraintError, Sequelize, UniqueConstraintError } from "sequelize";
-import options from "./database.mjs";
+import options, { alterSchema } from "./database.mjs";
 import { cause } from "./faults.mjs";
 
 const sequelize = new Sequelize(options);
@@ -44,5 +44,26 @@ await assert.rejects(sequelize.transaction(async (transaction) => {
     await Item.create({ name: "also lost" }, { transaction });
 }), /closed/);
 assert.deepEqual((await Item.findAll({ order: ["id"] })).map((item) => item.name), [values.name, "ink", "outer"]);
+
+// The shared connection also reconnects after alterSchema().
+async function breakConnection() {
+    await cause("stop the proxy");
+    await assert.rejects(Item.count());
+    await cause("start the proxy");
+}
+await alterSchema(sequelize, () => sequelize.sync());
+await breakConnection();
+assert.equal(await Item.count(), 3);
+
+// But it doesn't between the pragma and BEGIN, where the change would then run with foreign keys on.
+await Review.create({ itemId: pen.id });
+sequelize.query = async (sql, ...more) => {
+    if (sql === "BEGIN EXCLUSIVE")
+        await breakConnection();
+    return Sequelize.prototype.query.call(sequelize, sql, ...more);
+};
+await assert.rejects(alterSchema(sequelize, () => sequelize.query("DROP TABLE items")), /closed/);
+assert.equal(await Review.count({ where: { itemId: pen.id } }), 1);
+await assert.rejects(Review.create({ itemId: 99 }), ForeignKeyConstraintError);
 await sequelize.close();
 process.exit(0);

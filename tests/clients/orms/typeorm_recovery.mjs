@@ -4,6 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import { DataSource, EntitySchema } from "typeorm";
 import { exclusively, migrationOptions, options } from "./database.mjs";
 import { cause } from "./faults.mjs";
+import { runTransaction } from "./retry.mjs";
 
 const Item = new EntitySchema({
     name: "items",
@@ -54,6 +55,37 @@ await cause("stop the proxy");
 await assert.rejects(exclusively(db, () => db.transaction((tx) => tx.insert(Item, { name: "lost" }))));
 await cause("start the proxy");
 await stillWorks("a failed BEGIN");
+
+// The application ignores an error. The first attempt must keep nothing, and the second everything.
+const ignore = () => {};
+const save = (tx, name) => tx.save(Item, { name });
+const failures = {
+    "a failed SAVEPOINT": async (tx, name, fault) => {
+        await fault();
+        await tx.transaction((nested) => save(nested, name)).catch(ignore);
+    },
+    "a failed nested statement": (tx, name, fault) => tx.transaction((nested) => fault().then(() => save(nested, name))).catch(ignore),
+    "a failed statement": (tx, name, fault) => fault().then(() => save(tx, name)).catch(ignore),
+};
+for (const [failure, step] of Object.entries(failures)) {
+    let attempt = 0;
+    await runTransaction(db, async (tx) => {
+        await save(tx, `${failure}: a${++attempt}`);
+        await step(tx, `${failure}: b${attempt}`, async () => attempt === 1 && await cause("kill the leader"));
+        await save(tx, `${failure}: c${attempt}`);
+    });
+    const rows = await other.query("SELECT substr(name, -2) AS step FROM items WHERE name LIKE ? ORDER BY 1", [`${failure}:%`]);
+    assert.deepEqual(rows.map((row) => row.step), ["a2", "b2", "c2"], failure);
+}
+await stillWorks("ignored errors");
+
+await assert.rejects(exclusively(db, () => db.transaction(async (tx) => {
+    await cause("stop the proxy");
+    await save(tx, "unsent").catch(ignore);
+    await cause("start the proxy");
+    await save(tx, "lost");
+})));
+await stillWorks("an ignored network error");
 
 // One request rolls back while another writes.
 const outcomes = await Promise.allSettled([
