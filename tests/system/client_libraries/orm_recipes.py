@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The recipes for TypeORM and Sequelize in docs/languages.md, with the published packages: migrations, and recovery from failures."""
+"""The recipes for ORMs in docs/languages.md, with the published packages: values, locks, migrations, and recovery from failures."""
 
 import os
 import shutil
@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import guide_form
 from client_libraries import languages, orm_programs
-from client_libraries.clients import RUN_SECONDS
+from client_libraries.clients import RUN_SECONDS, run, tool
 from cluster_nodes import execute, led, query
 from rqnode import Node
 
@@ -34,8 +34,8 @@ class Project:
         orm_programs.prepare(ORMS[title], self.folder, guide_form.url(server))
         shutil.rmtree(os.path.join(self.folder, "migrations"), ignore_errors=True)
 
-    def run(self, command: str, fails_with: str = "") -> None:
-        done = languages.finished(command.split(), self.folder, self.node)
+    def run(self, command: str, *arguments: str, fails_with: str = "") -> None:
+        done = languages.finished([*command.split(), *arguments], self.folder, self.node)
         self.c.need((done.returncode != 0) == bool(fails_with) and fails_with in done.stdout, "%s: exit code %d\n%s" % (command, done.returncode, done.stdout[-3000:]))
 
     def add_rows(self) -> None:
@@ -64,20 +64,20 @@ def on_one_node(c: cases.Case, title: str) -> Project:
 def typeorm_migrations(c: cases.Case) -> None:
     project = on_one_node(c, "TypeORM")
     languages.write(project.folder, "migrations.mjs", languages.example("TypeORM migrations"))
-    generate, run = languages.example("TypeORM migrations", 1).splitlines()
+    generate, migrate = languages.example("TypeORM migrations", 1).splitlines()
     languages.write(project.folder, "entities.mjs", ENTITIES % "true")
     project.run(generate)
-    project.run(run)
+    project.run(migrate)
     project.add_rows()
     project.expect_cascades("the first migration")
     languages.write(project.folder, "entities.mjs", ENTITIES % "false")
     project.run(generate)
-    project.run(run)
+    project.run(migrate)
     project.expect("a rebuild of the referenced table", ["stock"])
     project.run(generate, fails_with="No changes")
     languages.write(project.folder, "entities.mjs", ENTITIES % "true")
     project.run(generate)
-    project.run(run)
+    project.run(migrate)
     project.expect("a migration that reverses it", [])
     project.expect_cascades("the reversal")
 
@@ -100,6 +100,53 @@ def sequelize_migrations(c: cases.Case) -> None:
     c.check(rows == [(1, None, None, 3), (2, None, None, 3)], "after sync({ alter: true }) and Umzug: %s" % rows)
     applied = query(project.server, "SELECT name FROM SequelizeMeta ORDER BY 1")
     c.check(applied == [("1-stock.js",), ("rename",)], "the applied migrations: %s" % applied)
+
+
+def values_of(title: str, driver: str):
+    """The script checks the same results on rq, and on a SQLite file with the ORM's usual driver."""
+    def test(c: cases.Case) -> None:
+        project = on_one_node(c, title)
+        script = "node %s_values.mjs" % title.lower()
+        project.run(script)
+        folder = os.path.join(c.args.work, driver.partition("@")[0])
+        languages.npm(folder, driver)
+        if not os.path.exists(os.path.join(folder, "built")):
+            # Compiles with Node's own headers, since prebuilt binaries aren't in the registry.
+            headers = os.path.dirname(os.path.dirname(os.path.realpath(tool("node"))))
+            run(["env", "CFLAGS=-O0", "CXXFLAGS=-O0", "npm_config_build_from_source=true", "npm_config_nodedir=" + headers, "npm", "rebuild"], folder)
+            languages.write(folder, "built", "")
+        project.run(script, os.path.join(folder, "node_modules", os.path.basename(folder)))
+    test.__name__ = title.lower() + "_values"
+    return test
+
+
+def sqlalchemy_values(c: cases.Case) -> None:
+    project = on_one_node(c, "SQLAlchemy")
+    languages.pandas(project.folder)
+    languages.write(project.folder, "int64.py", languages.example("Large integers"))
+    project.run("venv/bin/python sqlalchemy_values.py")
+
+
+def python_large_integers(c: cases.Case) -> None:
+    """Also fails once the driver stops rounding, so that the manual's warning is removed."""
+    folder, node = os.path.join(c.args.work, "python"), c.node("a")
+    os.makedirs(folder, exist_ok=True)
+    file, command = languages.python(folder)
+    node.wait_ready()
+    languages.write(folder, file, languages.addressed(languages.example("Python"), guide_form.url(node))
+                    + 'print(db.execute("SELECT CAST(? AS INTEGER), CAST(? AS INTEGER)", (2**53 + 1, str(2**53 + 1))).fetchone())')
+    output = languages.finished(command, folder, node).stdout
+    c.check(output.endswith("(%d, %d)\n" % (2**53, 2**53 + 1)), output[-3000:])
+
+
+def in_mode(title: str, transactions: str, name: str, command: str):
+    def test(c: cases.Case) -> None:
+        project = on_one_node(c, title)
+        orm_programs.set_mode(c, project.node, transactions)
+        execute(project.node, *orm_programs.SCHEMA)
+        project.run(command)
+    test.__name__ = "%s_%s" % (title.lower(), name)
+    return test
 
 
 def run_with_faults(c: cases.Case, title: str, script: str) -> None:
@@ -151,4 +198,10 @@ def example_of(title: str):
 
 
 if __name__ == "__main__":
-    sys.exit(orm_programs.main(__doc__, [example_of("TypeORM"), typeorm_migrations, typeorm_recovers, example_of("Sequelize"), sequelize_migrations, sequelize_driver]))
+    sys.exit(orm_programs.main(__doc__, [
+        example_of("TypeORM"), values_of("TypeORM", "better-sqlite3@12.4.1"), typeorm_migrations, typeorm_recovers,
+        in_mode("TypeORM", "concurrent", "unique_race", "node typeorm_race.mjs"),
+        example_of("Sequelize"), values_of("Sequelize", "sqlite3@5.1.7"), sequelize_migrations, sequelize_driver,
+        in_mode("Sequelize", "immediate", "read_only", "node sequelize_read_only.mjs"),
+        sqlalchemy_values, in_mode("SQLAlchemy", "immediate", "read_only", "venv/bin/python sqlalchemy_read_only.py"),
+        python_large_integers, in_mode("Prisma", "concurrent", "unique_race", "node prisma_race.mjs")]))
