@@ -9,9 +9,9 @@
 #define SETTINGS_CLASH_TEXT                                                                                            \
         CLASH_TEXT ". Cause: foreign keys, undo history or the change stream were switched on or off during the "      \
                    "transaction"
-/* The gateway adds this to CLASH_TEXT. No record contains it. */
+/* The gateway adds this sentence to CLASH_TEXT. No record of the store contains it. */
 #define OVERTAKEN_CAUSE                                                                                                \
-        ". It was too slow after its first insert, and lost its place in the commit queue: shorten it, or use "        \
+        "It was too slow after its first insert, and lost its place in the commit queue: shorten it, or use "          \
         "BEGIN EXCLUSIVE"
 #define NOTHING_DONE_TEXT "nothing was done under this key, and nothing will be"
 

@@ -1,6 +1,5 @@
 #include "hrana/run.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/cleanup.h"
@@ -285,15 +284,6 @@ static void take_result(hrana_run *run, rq_bytes document) {
                 step_done(run, any ? &result : NULL);
 }
 
-/* ORMs show their users only the message, and not X-Rq-Reason. */
-static void refuse_with_advice(hrana_run *run, const session_result *result) {
-        const char *advice = result->call != NULL ? result->call->advice : NULL;
-        char text[512];
-        if (advice != NULL)
-                (void) snprintf(text, sizeof text, "%s. %s", result->refusal, advice);
-        step_refused(run, advice != NULL ? text : result->refusal, result->code, result->error);
-}
-
 static void on_result(session_work *work, const session_result *result) {
         hrana_run *run = (hrana_run *) work;
         if (result->status != 0)
@@ -309,7 +299,7 @@ static void on_result(session_work *work, const session_result *result) {
             rq_uuid_equal(&run->lost, &work->session->transaction))
                 step_refused(run, LOST_TRANSACTION_TEXT, ERROR_SQLITE_BUSY, ERROR_NOT_COMMITTED);
         else if (result->refusal != NULL)
-                refuse_with_advice(run, result);
+                step_refused(run, result->refusal, result->code, result->error);
         else if (result->document.size == 0)
                 step_done(run, NULL);
         else if (run->until > 0)

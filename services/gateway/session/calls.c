@@ -152,18 +152,24 @@ static void on_done(exchange *ex, unsigned status, rq_bytes document) {
         finish(ex, &result);
 }
 
-/* Only the gateway knows this cause of a conflict. It goes into the store's message, which every protocol passes on. */
-static void add_overtaken_cause(rq_buf *document) {
+/* Only the gateway knows these causes of a conflict. They go into the store's message, so that a resent pipeline
+ * repeats them. Clients of the HTTP API compare its bodies, so they get the advice only as a header. */
+static void explain_conflict(exchange *ex, call_result *result) {
+        rq_buf *document = &ex->op->result;
         const rq_bytes message = result_outline_of(rq_buf_bytes(document)).request.message;
-        const rq_bytes cause = rq_bytes_text(OVERTAKEN_CAUSE);
         if (!rq_bytes_equal(message, rq_bytes_text(CLASH_TEXT)))
                 return;
+        const bool was_overtaken = writers_was_overtaken(ex);
+        result->advice = was_overtaken ? NULL : writers_advice(ex);
+        const char *cause = was_overtaken ? OVERTAKEN_CAUSE : ex->op->typed ? result->advice : NULL;
         const size_t end = (size_t) (message.data - document->data) + message.size;
-        if (rq_buf_reserve(document, cause.size) < 0)
+        const size_t size = cause != NULL ? 2 + strlen(cause) : 0;
+        if (size == 0 || rq_buf_reserve(document, size) < 0)
                 return;
-        memmove(document->data + end + cause.size, document->data + end, document->size - end);
-        memcpy(document->data + end, cause.data, cause.size);
-        document->size += cause.size;
+        memmove(document->data + end + size, document->data + end, document->size - end);
+        memcpy(mempcpy(document->data + end, ". ", 2), cause, size - 2);
+        document->size += size;
+        result->document = rq_buf_bytes(document);
 }
 
 /* The transaction's entry has an outcome. Whatever that is, the transaction is over. */
@@ -171,13 +177,8 @@ static void on_committed(exchange *ex, unsigned status, rq_bytes document) {
         operation *op = ex->op;
         call_result result = result_of(ex, status, document);
         result.ended = true;
-        if (status == 200 && result.fields.error == ERROR_TRANSACTION_CONFLICT && writers_was_overtaken(ex)) {
-                add_overtaken_cause(&op->result);
-                result.document = rq_buf_bytes(&op->result);
-        } else if (status == 200 && result.fields.error == ERROR_TRANSACTION_CONFLICT &&
-                   rq_bytes_equal(result_outline_of(document).request.message, rq_bytes_text(CLASH_TEXT))) {
-                result.advice = writers_advice(ex);
-        }
+        if (status == 200 && result.fields.error == ERROR_TRANSACTION_CONFLICT)
+                explain_conflict(ex, &result);
         result.unknown = status == 200 ? op->result_cut
                                        : op->failed_how == FAILED_UNKNOWN || op->failed_how == FAILED_COMMITTED;
         if (result.fields.error == ERROR_NOT_COMMITTED)

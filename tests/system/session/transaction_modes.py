@@ -11,6 +11,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
+import proxy_form
 from cluster_nodes import PATIENT, ask
 from session import hrana
 from session.concurrent_transactions import BASE, HOT, READ, Tx, blocked, later, plain, start, until
@@ -31,7 +32,7 @@ def every_begin_takes_the_lock(c):
     nodes = start(c, 3, concurrent_database=False)
     choose(c, nodes, "immediate")
     forms = ("BEGIN", "COMMIT"), ("begin deferred transaction", "END"), ("BEGIN TRANSACTION;", "COMMIT"), ("SAVEPOINT a", "RELEASE a")
-    for (begin, end), node in itertools.product(forms, nodes[:2]):
+    for (begin, end), node in itertools.product(forms, proxy_form.either(nodes[:2], nodes[:1])):
         tx = Tx(node, begin)
         tx.rows(READ)
         write = blocked(node, plain, node, HOT)
