@@ -175,11 +175,16 @@ def compare(c, session, db, seed, length, verbose):
     start = db.total_changes
     told = []
     while len(told) < length:
-        statements, wanted = [], []
+        statements, wanted, cuts, has_begun = [], [], [0], False
         for _ in range(rng.choice((1, 1, 1, 2, 5))):
-            statements.append(statement(rng, db.in_transaction))
+            was_open = db.in_transaction
+            statements.append(statement(rng, was_open))
             wanted.append(by_sqlite(db, statements[-1]))
-        found = session.run(*statements)
+            has_begun |= db.in_transaction and not was_open
+            # The HTTP API rolls back a transaction whose commit fails in the request that began it (docs/sqlite-differences.md).
+            if kind is not ByStream and has_begun and wanted[-1] is None and statements[-1].startswith(("COMMIT", "RELEASE")):
+                cuts.append(len(statements) - 1)
+        found = [result for a, b in zip(cuts, [*cuts[1:], None]) for result in session.run(*statements[a:b])]
         told += zip(statements, wanted, found)
         if verbose:
             print("\n".join("%-70s %s %s" % line for line in told[-len(statements):]), flush=True)
