@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/sibling.h"
 #include "config/config.h"
 #include "core/command.h"
 #include "io/ports.h"
@@ -21,36 +22,20 @@
 static void config_freep(rq_config **config) { *config = rq_config_free(*config); }
 static void supervisor_freep(supervisor **s) { *s = supervisor_free(*s); }
 
-/* Where this program is: the services are beside it. */
-static rq_err own_folder(char *path, size_t size) {
-        ssize_t got = readlink("/proc/self/exe", path, size - 1);
-        if (got < 0)
-                return rq_log_error(rq_err_from_errno(errno), "Cannot read /proc/self/exe");
-        path[got] = '\0';
-        *strrchr(path, '/') = '\0';
-        return RQ_OK;
-}
-
 /* Each service looks at the files it reads, with the words of this command line; what is
  * wrong, it says itself. */
 static rq_err check_services(const rq_config *config, char *const *argv, rq_buf *problem) {
-        char bin_dir[PATH_MAX];
         (void) problem;
         (void) setenv(RQ_CHECK_STRICT, "1", 1);
-        rq_err r = own_folder(bin_dir, sizeof bin_dir);
-        return r < 0 ? r : supervisor_check(config, argv, bin_dir, false);
+        return supervisor_check(config, argv, false);
 }
 
 /* "rqd doctor ..." is a program of its own, which links more than rqd should; "rqd recover ..." and "rqd
  * backup-now ..." are done by the ones that they concern. */
 static int become(const char *program, char **argv) {
-        char folder[PATH_MAX], path[PATH_MAX + 16];
         rq_log_open("rqd", RQ_LOG_PLAIN, LOG_INFO);
-        if (own_folder(folder, sizeof folder) < 0)
-                return RQ_EXIT_FAILURE;
-        (void) snprintf(path, sizeof path, "%s/%s", folder, program);
-        (void) execv(path, argv);
-        (void) rq_log_error(rq_err_from_errno(errno), "Cannot execute %s", path);
+        rq_sibling_exec(program, argv);
+        (void) rq_log_error(rq_err_from_errno(errno), "Cannot execute %s", program);
         return RQ_EXIT_FAILURE;
 }
 
@@ -76,14 +61,14 @@ static bool is_folder(const char *path) {
 /* A mistake in a file or in -join shows before a service has founded a cluster. A file that changes in
  * between, and one that isn't there any more at a restart, the service itself refuses. A node with data serves also if
  * its backups can't be made: under systemd, too. */
-static rq_err check_files(const rq_config *config, char **argv, const char *bin_dir) {
+static rq_err check_files(const rq_config *config, char **argv) {
         if (!rq_config_names_files(config) && rq_config_string(config, "join")[0] == '\0')
                 return RQ_OK;
         RQ_CLEANUP(rq_freep) char **words = with_check_config(argv);
         char store[PATH_MAX];
         (void) snprintf(store, sizeof store, "%s/store", rq_config_data_dir(config));
         (void) setenv(RQ_CHECK_QUIET, "1", 1);
-        return words != NULL ? supervisor_check(config, words, bin_dir, is_folder(store)) : RQ_ENOMEM;
+        return words != NULL ? supervisor_check(config, words, is_folder(store)) : RQ_ENOMEM;
 }
 
 static int refuse_word(const char *word, const char *advice) {
@@ -121,11 +106,8 @@ static void write_config(const rq_config *config, int run_dir_fd) {
 static int run(const rq_config *config, char **argv) {
         RQ_CLEANUP(rq_closep) int data_fd = -1, lock_fd = -1, run_dir_fd = -1;
         RQ_CLEANUP(supervisor_freep) supervisor *s = NULL;
-        char bin_dir[PATH_MAX];
         const char *data_dir = rq_config_data_dir(config);
-        rq_err r = own_folder(bin_dir, sizeof bin_dir);
-        if (r == RQ_OK)
-                r = check_files(config, argv, bin_dir);
+        rq_err r = check_files(config, argv);
         if (r == RQ_OK)
                 r = rq_folder_check(data_dir);
         if (r == RQ_ECONFIG)
@@ -146,7 +128,7 @@ static int run(const rq_config *config, char **argv) {
         if (r == RQ_OK)
                 write_config(config, run_dir_fd);
         if (r == RQ_OK)
-                r = supervisor_new(config, argv, bin_dir, run_dir_fd, &s);
+                r = supervisor_new(config, argv, run_dir_fd, &s);
         return r == RQ_OK ? supervisor_run(s) : RQ_EXIT_FAILURE;
 }
 

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/sibling.h"
 #include "core/child.h"
 #include "io/notify.h"
 #include "io/report.h"
@@ -48,7 +49,6 @@ typedef struct service {
         supervisor *owner;
         service_kind kind;
         const char *name;
-        char path[PATH_MAX];
         child child;
         pid_t pid;                        /* 0: no process */
         rq_timer deadline;
@@ -155,7 +155,7 @@ static void step(service *v, child_event event);
 static void do_spawn(service *v) {
         supervisor *s = v->owner;
         const spawn_plan plan = {
-                .path = v->path, .name = v->name, .argv = s->argv, .notify_socket = s->notify_name,
+                .name = v->name, .argv = s->argv, .notify_socket = s->notify_name,
                 .watchdog_us = s->limits.watchdog_us, .launcher_fd = s->alive_pipe[0],
         };
         v->status[0] = '\0';
@@ -481,14 +481,12 @@ static rq_err open_signals(supervisor *s) {
         return s->signal_fd < 0 ? rq_err_from_errno(errno) : RQ_OK;
 }
 
-static rq_err find_programs(supervisor *s, const char *bin_dir) {
-        for (int i = 0; i < s->count; i++) {
-                service *v = &s->services[i];
-                int size = snprintf(v->path, sizeof v->path, "%s/%s", bin_dir, v->name);
-                if (size < 0 || (size_t) size >= sizeof v->path || access(v->path, X_OK) < 0)
-                        return rq_log_error(RQ_ENOENT, "Cannot execute %s/%s: the services' programs belong beside rqd",
-                                            bin_dir, v->name);
-        }
+static rq_err find_programs(const supervisor *s) {
+        char path[PATH_MAX];
+        for (int i = 0; i < s->count; i++)
+                if (rq_sibling_path(s->services[i].name, path, sizeof path) < 0)
+                        return rq_log_error(RQ_ENOENT, "Cannot execute %s: the services' programs belong beside rqd",
+                                            path[0] != '\0' ? path : s->services[i].name);
         return RQ_OK;
 }
 
@@ -525,9 +523,9 @@ static bool is_needed(const rq_config *config, service_kind kind) {
 }
 
 /* A killed check says nothing about the configuration, so it is repeated, as a killed service is restarted. */
-static rq_err run_check(const char *path, const char *name, char *const *argv, int *ret_code) {
+static rq_err run_check(const char *name, char *const *argv, int *ret_code) {
         for (int attempt = 1;; attempt++) {
-                const rq_err r = spawn_and_wait(path, name, argv, ret_code);
+                const rq_err r = spawn_and_wait(name, argv, ret_code);
                 if (r < 0 || *ret_code >= 0)
                         return r;
                 rq_log_warning("%s was killed by signal %d while it checked the configuration (attempt %d of %d)",
@@ -537,16 +535,13 @@ static rq_err run_check(const char *path, const char *name, char *const *argv, i
         }
 }
 
-rq_err supervisor_check(const rq_config *config, char *const *argv, const char *bin_dir, bool serves_anyway) {
-        char path[PATH_MAX];
+rq_err supervisor_check(const rq_config *config, char *const *argv, bool serves_anyway) {
         rq_err verdict = RQ_OK;
         for (int i = 0; i < SERVICES_MAX; i++) {
                 int code;
                 if (!is_needed(config, (service_kind) i))
                         continue;
-                if ((size_t) snprintf(path, sizeof path, "%s/%s", bin_dir, service_names[i]) >= sizeof path)
-                        return RQ_EINVAL;
-                rq_err r = run_check(path, service_names[i], argv, &code);
+                rq_err r = run_check(service_names[i], argv, &code);
                 if (r < 0)
                         return r;
                 if (code == RQ_EXIT_CONFIG && extras[i].without != NULL && serves_anyway)
@@ -560,8 +555,7 @@ rq_err supervisor_check(const rq_config *config, char *const *argv, const char *
         return verdict;
 }
 
-rq_err supervisor_new(const rq_config *config, char *const *argv, const char *bin_dir, int run_dir_fd,
-                      supervisor **ret_supervisor) {
+rq_err supervisor_new(const rq_config *config, char *const *argv, int run_dir_fd, supervisor **ret_supervisor) {
         supervisor *s = calloc(1, sizeof *s);
         if (s == NULL)
                 return rq_log_error(RQ_ENOMEM, "Cannot set up the supervisor");
@@ -579,7 +573,7 @@ rq_err supervisor_new(const rq_config *config, char *const *argv, const char *bi
                                 .owner = s, .kind = (service_kind) kind, .name = service_names[kind],
                                 .child = child_new(), .since_wall_us = rq_clock_wall_us(),
                         };
-        rq_err r = find_programs(s, bin_dir);
+        rq_err r = find_programs(s);
         if (r == RQ_OK)
                 r = open_all(s);
         if (r < 0) {

@@ -127,18 +127,15 @@ static void become(const folder_maker *m, int input, char *const *argv) {
         if (dup2(input, STDIN_FILENO) < 0 ||
             (root && (setgroups(0, NULL) != 0 || setgid(m->gid) != 0 || setuid(m->uid) != 0)))
                 _exit(1);
-        (void) execv(argv[0], argv);
+        rq_sibling_exec(argv[0], argv);
         (void) fprintf(stderr, "Cannot execute %s: %s\n", argv[0], strerror(errno));
         _exit(1);
 }
 
 rq_err told_begin(const folder_maker *m, const char *program, const char *folder, told *ret_told, rq_buf *problem) {
-        char path[PATH_MAX], place[PATH_MAX], word[] = "restore";
-        char *const argv[] = { path, word, place, NULL };
+        char place[PATH_MAX], word[] = "restore";
+        char *const argv[] = { (char *) (uintptr_t) program, word, place, NULL };
         int pipe_fds[2];
-        const rq_err r = rq_sibling_path(program, path, sizeof path);
-        if (r < 0)
-                return r;
         (void) snprintf(place, sizeof place, "%s/%s", m->stage_path, folder);
         if (pipe2(pipe_fds, O_CLOEXEC) < 0)
                 return complain(problem, "talk to", program);

@@ -70,20 +70,17 @@ static void isolate_environment(void) {
 
 /* words[0] is the program. output_fd: its standard output. */
 static rq_err start(const char *const *words, int output_fd, pid_t *ret_pid, rq_buf *problem) {
-        char path[PATH_MAX];
-        const pid_t parent = getpid();
-        rq_err r = rq_sibling_path(words[0], path, sizeof path);
-        const pid_t pid = r >= 0 ? fork() : -1;
+        const pid_t parent = getpid(), pid = fork();
         if (pid == 0) {
                 if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent || dup2(output_fd, STDOUT_FILENO) < 0)
                         _exit(RQ_EXIT_FAILURE);
                 isolate_environment();
-                (void) execv(path, (char *const *) (uintptr_t) words);
-                (void) fprintf(stderr, "Cannot execute %s: %s\n", path, strerror(errno));
+                rq_sibling_exec(words[0], (char *const *) (uintptr_t) words);
+                (void) fprintf(stderr, "Cannot execute %s: %s\n", words[0], strerror(errno));
                 _exit(RQ_EXIT_FAILURE);
         }
         if (pid < 0) {
-                r = r < 0 ? r : rq_err_from_errno(errno);
+                const rq_err r = rq_err_from_errno(errno);
                 (void) rq_buf_printf(problem, "cannot start %s: %s", words[0], rq_err_text(r));
                 return r;
         }

@@ -1,7 +1,6 @@
 #include "io/own_program.h"
 
 #include <fcntl.h>
-#include <limits.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/types.h>
@@ -14,21 +13,19 @@ enum { WORDS_MAX = 256 };
 
 bool own_program_run(const char *program, const char *word, char *const *argv, char said[static OWN_PROGRAM_SAID_BYTES],
                      int *ret_status) {
-        char path[PATH_MAX], *words[WORDS_MAX] = { path, (char *) (uintptr_t) word };
+        char *words[WORDS_MAX] = { (char *) (uintptr_t) program, (char *) (uintptr_t) word };
         int pipes[2];
         size_t count = 2, size = 0;
-        if (rq_sibling_path(program, path, sizeof path) < 0)
-                return false;
         for (size_t i = 1; argv[i] != NULL && count + 1 < WORDS_MAX; i++)
                 words[count++] = argv[i];
-        if (access(path, X_OK) != 0 || pipe2(pipes, O_CLOEXEC) != 0)
+        if (pipe2(pipes, O_CLOEXEC) != 0)
                 return false;
         const pid_t pid = fork();
         if (pid == 0) {
                 (void) dup2(pipes[1], STDOUT_FILENO);
                 (void) dup2(pipes[1], STDERR_FILENO);
                 (void) unsetenv("JOURNAL_STREAM"); /* its words are for us */
-                (void) execv(path, words);
+                rq_sibling_exec(program, words);
                 _exit(127);
         }
         (void) close(pipes[1]);

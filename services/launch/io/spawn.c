@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/sibling.h"
 #include "log/log.h"
 
 static void set_number(const char *name, unsigned long long value) {
@@ -38,17 +39,9 @@ static void reset_signals(void) {
         (void) signal(SIGXFSZ, SIG_DFL);
 }
 
-_Noreturn static void become_program(const char *path, const char *name, char *const *words) {
-        size_t count = 0;
-        while (words[count] != NULL)
-                count++;
-        char **argv = calloc(count + 2, sizeof *argv); /* freed by exec */
-        if (argv != NULL) {
-                memcpy(argv, words, count * sizeof *argv);
-                argv[0] = (char *) (uintptr_t) name;
-                (void) execv(path, argv);
-        }
-        rq_log_write(LOG_ERR, NULL, "Cannot execute %s: %s", path, strerror(errno));
+_Noreturn static void become_program(const char *name, char *const *argv) {
+        rq_sibling_exec(name, argv);
+        rq_log_write(LOG_ERR, NULL, "Cannot execute %s: %s", name, strerror(errno));
         _exit(127);
 }
 
@@ -66,7 +59,7 @@ _Noreturn static void become_service(const spawn_plan *plan, pid_t launcher) {
         if (null_fd >= 0)
                 (void) dup2(null_fd, STDIN_FILENO);
 
-        become_program(plan->path, plan->name, plan->argv);
+        become_program(plan->name, plan->argv);
 }
 
 rq_err spawn_service(const spawn_plan *plan, pid_t *ret_pid) {
@@ -80,7 +73,7 @@ rq_err spawn_service(const spawn_plan *plan, pid_t *ret_pid) {
         return RQ_OK;
 }
 
-rq_err spawn_and_wait(const char *path, const char *name, char *const *argv, int *ret_code) {
+rq_err spawn_and_wait(const char *name, char *const *argv, int *ret_code) {
         int status;
         pid_t pid = fork();
         if (pid < 0)
@@ -91,7 +84,7 @@ rq_err spawn_and_wait(const char *path, const char *name, char *const *argv, int
                         (void) dup2(null_fd, STDIN_FILENO);
                         (void) dup2(null_fd, STDOUT_FILENO);
                 }
-                become_program(path, name, argv);
+                become_program(name, argv);
         }
         while (waitpid(pid, &status, 0) < 0)
                 if (errno != EINTR)

@@ -8,7 +8,7 @@
 #include "base/err.h"
 
 typedef struct spawn_plan {
-        const char *path, *name;
+        const char *name;
         char *const *argv;         /* the launcher's own; argv[0] becomes name */
         const char *notify_socket;
         uint64_t watchdog_us;      /* 0: none */
@@ -21,6 +21,6 @@ rq_err spawn_service(const spawn_plan *plan, pid_t *ret_pid);
 
 /* Runs the program with argv to its end, its standard input and output being /dev/null. *ret_code:
  * its exit code; 127: it could not be executed (logged); -N: killed by signal N. Errors: what fork() says. */
-rq_err spawn_and_wait(const char *path, const char *name, char *const *argv, int *ret_code);
+rq_err spawn_and_wait(const char *name, char *const *argv, int *ret_code);
 
 #endif

@@ -17,15 +17,10 @@
 
 enum { LOG_TAIL_BYTES = 2048, OPEN_DIRECTORIES_MAX = 16, EXIT_CANNOT_EXECUTE = 127, EXIT_WAIT_US = 5 * 1000 * 1000 };
 
-/* A build and the tarball have all programs in one directory. The packages have bin and sbin. */
-static bool find_program(session *s, const char *name, const char *package, char path[static PATH_MAX]) {
-        static const char *const places[] = { "", "../sbin/" };
-        for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
-                char relative[32];
-                (void) snprintf(relative, sizeof relative, "%s%s", places[i], name);
-                if (rq_sibling_path(relative, path, PATH_MAX) >= 0 && access(path, X_OK) == 0)
-                        return true;
-        }
+static bool has_program(session *s, const char *name, const char *package) {
+        char path[PATH_MAX];
+        if (rq_sibling_path(name, path, sizeof path) >= 0)
+                return true;
         session_error(s, "the demo needs %s, which is not installed next to rqctl. Install the package %s", name,
                       package);
         return false;
@@ -66,8 +61,7 @@ bool sandbox_create(sandbox *box, session *s) {
         /* The services of a killed rqd become our children, so sandbox_remove() can wait for them. */
         (void) prctl(PR_SET_CHILD_SUBREAPER, 1);
         (void) signal(SIGCHLD, SIG_DFL);
-        bool ok = find_program(s, "rqd", "rq-server", box->rqd) &&
-                  find_program(s, "rq-proxy", "rq-proxy", box->proxy) && create_directory(box);
+        bool ok = has_program(s, "rqd", "rq-server") && has_program(s, "rq-proxy", "rq-proxy") && create_directory(box);
         for (size_t i = 0; ok && i < SANDBOX_PROCESSES; i++)
                 ok = reserve_port(s, &box->processes[i].http) &&
                      (i == SANDBOX_PROXY || reserve_port(s, &box->processes[i].raft));
@@ -91,6 +85,8 @@ static void drop_settings(void) {
         *kept = NULL;
 }
 
+static void execute(const char *const *words) { rq_sibling_exec(words[0], (char *const *) (uintptr_t) words); }
+
 _Noreturn static void become_process(const sandbox *box, const sandbox_process *p, int log_fd, pid_t parent) {
         const sandbox_process *n = box->processes;
         const int null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -106,11 +102,12 @@ _Noreturn static void become_process(const sandbox *box, const sandbox_process *
         if (p == &box->processes[SANDBOX_PROXY]) {
                 (void) snprintf(list, sizeof list, "http://%s,http://%s,http://%s", n[0].http.address,
                                 n[1].http.address, n[2].http.address);
-                (void) execl(box->proxy, "rq-proxy", "-listen", p->http.address, "-nodes", list, NULL);
+                execute((const char *const[]) { "rq-proxy", "-listen", p->http.address, "-nodes", list, NULL });
         } else {
                 (void) snprintf(list, sizeof list, "%s,%s,%s", n[0].raft.address, n[1].raft.address, n[2].raft.address);
-                (void) execl(box->rqd, "rqd", "-node-id", p->name, "-http-addr", p->http.address, "-raft-addr",
-                             p->raft.address, "-bootstrap-expect", "3", "-join", list, p->name, NULL);
+                execute((const char *const[]) { "rqd", "-node-id", p->name, "-http-addr", p->http.address, "-raft-addr",
+                                                p->raft.address, "-bootstrap-expect", "3", "-join", list, p->name,
+                                                NULL });
         }
         perror("cannot execute the program");
         _exit(EXIT_CANNOT_EXECUTE);

@@ -23,7 +23,7 @@ typedef struct sandbox_process {
 
 typedef struct sandbox {
         session *s;
-        char directory[PATH_MAX], rqd[PATH_MAX], proxy[PATH_MAX];
+        char directory[PATH_MAX];
         sandbox_process processes[SANDBOX_PROCESSES];
 } sandbox;
 
