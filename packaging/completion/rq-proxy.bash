@@ -9,7 +9,7 @@ _rq_proxy() {
     flag=${COMP_WORDS[COMP_CWORD - 2]}
   fi
   case ${flag/#--/-} in
-  -password-file | -ca-cert | -node-cert | -node-key | -cert | -key) how=(-f) ;;
+  -config | -password-file | -ca-cert | -node-cert | -node-key | -cert | -key) how=(-f) ;;
   -buffer-dir) how=(-d) ;;
   -unix-group) how=(-g) ;;
   -log-level) how=(-W 'debug info warn error') ;;
@@ -19,7 +19,7 @@ _rq_proxy() {
   -log-format) how=(-W 'plain json') ;;
   -nodes | -listen | -user | -server-name | -database | -database-domain | -cluster-id | -timeout | -probe-timeout | -unix-mode) how=(-W '') ;;
   *)
-    how=(-W '-nodes -listen -user -password-file -ca-cert -server-name -node-cert -node-key -cert -key -cluster-id -timeout
+    how=(-W '-config -nodes -listen -user -password-file -ca-cert -server-name -node-cert -node-key -cert -key -cluster-id -timeout
       -idle-probe-interval -local-reads -read-level -read-freshness
       -database -database-domain -probe-timeout -buffer-dir -unix-mode -unix-group -log-level -log-format --check-config --version --help') ;;
   esac

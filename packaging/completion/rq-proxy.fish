@@ -1,6 +1,7 @@
 # fish completion of rq-proxy.
 
 complete -c rq-proxy -f
+complete -c rq-proxy -o config -r -F -d 'file with RQ_PROXY_ variables'
 complete -c rq-proxy -o nodes -x -d 'nodes to start from'
 complete -c rq-proxy -o listen -x -d 'where clients connect'
 complete -c rq-proxy -o user -x -d 'user of the proxy itself'

@@ -4,7 +4,7 @@ _rqctl() {
   local cur=${COMP_WORDS[COMP_CWORD]} flag=${COMP_WORDS[COMP_CWORD - 1]}
   COMPREPLY=()
   case $flag in
-  -c | --ca-cert | -d | --client-cert | -k | --client-key | --password-file | --profile | --token-file | import | --socket | --dir | --plot | --extensions-path | backup | dump | load | bundle | migrate | recover | mirror | status | wait | --once | --replace)
+  -c | --ca-cert | -d | --client-cert | -k | --client-key | --password-file | --profile | --token-file | import | --socket | --dir | --backup | --program | --save-token | --plot | --extensions-path | backup | dump | load | bundle | migrate | recover | mirror | status | wait | --once | --replace)
     compopt -o filenames 2>/dev/null
     mapfile -t COMPREPLY < <(compgen -f -- "$cur") ;;
   -s | --scheme) mapfile -t COMPREPLY < <(compgen -W 'http https' -- "$cur") ;;
@@ -33,10 +33,11 @@ _rqctl() {
       mapfile -t COMPREPLY < <(compgen -W '--access --all --alternatives --as-of --batch --ca-cert --claims --client-cert --client-key --cluster --comment --concurrent --connections --database --dir --expires --extensions-path --from --help --host --http-timeout --id --insecure --json --latest --level --list
         --no-foreign-keys --no-password --object --once --owner --password-file --plot --pod --port --prefix --profile --rate --reads --replace --replica --role --scheme --seconds --secure --size-limit --skewed --socket
         --allow --before-migration --convention --heartbeat --interval --name --out-of-order --placeholder --skip --transactions --with-access
+        --backup --kill --leader --program --save-token --upgrade
         --baseline --databases --dry-run --force --jobs --sort --status --with-owner
         --ssh --strict --table --to --to-index --to-time --token-file --user --version --wait --watch --yes' -- "$cur")
     else
-      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror mirrors node nodes queries recover restore revoke role snapshot status token undo user whoami' -- "$cur")
+      mapfile -t COMPREPLY < <(compgen -W 'access backup bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror mirrors node nodes queries recover restore revoke role snapshot start status stop token undo user whoami' -- "$cur")
     fi ;;
   esac
 }

@@ -14,20 +14,27 @@ enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS
        FIRST_CHECKED, STRICT = FIRST_CHECKED, ALL, LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT,
        FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
        OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW, REPLICA,
-       INTERVAL, HEARTBEAT, NAME, WITH_ACCESS, BEFORE_MIGRATION, SETTING /* plus a setting_id */ };
+       INTERVAL, HEARTBEAT, NAME, WITH_ACCESS, BEFORE_MIGRATION, BACKUP, PROGRAM, UPGRADE, LEADER, KILL, SAVE_TOKEN,
+       SETTING /* plus a setting_id */ };
 
 #define SECOND_US UINT64_C(1000000)
 
 const task_option option_table[] = {
         { { "status" }, "--watch", "refresh every two seconds" },
         { { "init" }, "--secure", "also create an administrator, a client profile, and users for nodes and proxies" },
-        { { "init", "install", "node add", "certificates renew" }, "--dir DIR",
+        { { "init" }, "--backup DESTINATION",
+          "back up continuously to a directory, s3://BUCKET/PREFIX or gs://BUCKET/PREFIX, or as a backup.json says" },
+        { { "init", "install", "start", "stop", "node add", "certificates renew" }, "--dir DIR",
           "directory of the cluster's files (default: cluster)" },
-        { { "install", "certificates renew" }, "--ssh COMMAND",
+        { { "install", "start", "stop", "certificates renew" }, "--ssh COMMAND",
           "how to log in, such as 'ssh -l ubuntu' (default: ssh)" },
-        { { "migrate", "install", "certificates renew" }, "--wait TIME",
+        { { "migrate", "install", "start", "stop", "certificates renew" }, "--wait TIME",
           "how long to wait for the nodes (default: 2m; 30s for migrate)" },
         { { "install" }, "--replace", "move aside the data of any other node on those machines" },
+        { { "install" }, "--upgrade", "upgrade the machines that have no package, one node at a time" },
+        { { "install", "start" }, "--program FILE", "the one-file rqd for the machines (default: this program)" },
+        { { "stop" }, "--leader", "stop the node that is the leader" },
+        { { "stop" }, "--kill", "use SIGKILL, to try a failure" },
         { { "node add" }, "--replica", "a read replica; without =ADDRESS, it listens only on localhost" },
         { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
         { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
@@ -35,6 +42,7 @@ const task_option option_table[] = {
         { { "database create", "database fork" }, "--concurrent", "the same as --transactions concurrent" },
         { { "database create", "migrate" }, "--no-foreign-keys", "do not enforce foreign keys" },
         { { "database create" }, "--owner USER", "also create a user confined to it, and print a token" },
+        { { "database create", "token create" }, "--save-token FILE", "write the token to a new private file instead" },
         { { "database create", "token create" }, "--expires TIME", "the token's expiry: 30d, 12h, a date, or never" },
         { { "token create" }, "--comment TEXT", "what the token is for" },
         { { "user create", "jwt-key add" }, "--role ROLE,...", "the user's roles, or the key's one role" },
@@ -143,6 +151,9 @@ static const struct option flags[] = {
         { "access", required_argument, NULL, ACCESS },
         { "secure", no_argument, NULL, SECURE },         { "ssh", required_argument, NULL, SSH },
         { "wait", required_argument, NULL, WAIT },       { "replica", no_argument, NULL, REPLICA },
+        { "backup", required_argument, NULL, BACKUP },   { "program", required_argument, NULL, PROGRAM },
+        { "upgrade", no_argument, NULL, UPGRADE },       { "leader", no_argument, NULL, LEADER },
+        { "kill", no_argument, NULL, KILL },             { "save-token", required_argument, NULL, SAVE_TOKEN },
         { "databases", required_argument, NULL, DATABASES }, { "jobs", required_argument, NULL, JOBS },
         { "status", no_argument, NULL, STATUS },             { "dry-run", no_argument, NULL, DRY_RUN },
         { "baseline", required_argument, NULL, BASELINE },   { "convention", required_argument, NULL, CONVENTION },
@@ -329,6 +340,12 @@ static rq_err take(void *arg, int flag) {
         case SECURE: c->secure = true; return RQ_OK;
         case REPLICA: c->replica = true; return RQ_OK;
         case SSH: c->ssh = optarg; return RQ_OK;
+        case BACKUP: c->backup = optarg; return RQ_OK;
+        case PROGRAM: c->program = optarg; return RQ_OK;
+        case UPGRADE: c->upgrade = true; return RQ_OK;
+        case LEADER: c->leader = true; return RQ_OK;
+        case KILL: c->kill = true; return RQ_OK;
+        case SAVE_TOKEN: c->access.token_file = optarg; return RQ_OK;
         case WAIT: return take_duration(c, "--wait takes a duration such as 30s or 5m", 1, UINT64_MAX, &c->wait_us);
         case INTERVAL:
                 return take_duration(c, "--interval takes a duration such as 30s or 1h", 0, UINT64_MAX,
@@ -368,7 +385,8 @@ rq_err options_parse(control *c, int argc, char **argv) {
         c->bench = (bench_options) { .connections = 16, .seconds = 10, .batch = 1, .reads = 90, .level = "weak" };
         c->mirror = (mirror_options) { .interval_us = SECOND_US / 100, .heartbeat_us = 55 * SECOND_US };
         const char *first = connection_first_word(argc, argv, letters, flags) ?: "";
-        if (strcmp(first, "install") == 0 || strcmp(first, "certificates") == 0)
+        if (strcmp(first, "install") == 0 || strcmp(first, "certificates") == 0 || strcmp(first, "start") == 0 ||
+            strcmp(first, "stop") == 0)
                 c->s.cluster_dir = c->folder; /* no other cluster's profile applies */
         c->s.json_errors = connection_has_option(argc, argv, letters, flags, 'j');
         return connection_options(argc, argv, &c->s, letters, flags, take, c);

@@ -16,6 +16,11 @@ static const char *missing_option(const control *c, const control_task *task, co
         if (c->access.with_access && !c->all && task->run_all == control_backup_all &&
             c->s.http.database.name[0] == '\0')
                 return "backup --with-access needs --database NAME";
+        if (task->run == control_init && argument == NULL && (c->backup == NULL || c->secure))
+                return "too few arguments. Usage: rqctl init NODE=ADDRESS..., or rqctl init --backup DESTINATION for "
+                       "an existing cluster";
+        if (task->run == control_stop && c->kill && !c->leader && argument == NULL)
+                return "stop --kill needs a node's name, or --leader";
         if (task->run != control_database_restore)
                 return NULL;
         if (argument == NULL && c->fleet.patterns == NULL)
@@ -34,6 +39,8 @@ static const char *missing_option(const control *c, const control_task *task, co
 static const char *conflicting_options(const control *c, const control_task *task) {
         if (c->access.load_mode != NULL && !c->all)
                 return "--access applies only to load --all";
+        if (c->upgrade && c->replace)
+                return "pass either --upgrade, which keeps the data, or --replace, which moves it aside";
         if (c->access.with_access && c->all)
                 return "pass either --all, for all databases and users, or --with-access, for one database";
         if (c->access.with_access && c->as_of != NULL)
@@ -51,7 +58,7 @@ static const char *conflicting_options(const control *c, const control_task *tas
                 return "migrate takes --force only with --baseline";
         if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
             task->run != control_init && task->run != control_add && task->run != control_install &&
-            task->run != control_renew)
+            task->run != control_renew && task->run != control_start && task->run != control_stop)
                 return "--dir names a directory that does not exist";
         return selection_conflict(&c->s, c->fleet.patterns) ?: control_misused_access_option(c, task->run);
 }

@@ -4,6 +4,7 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/duration.h"
 #include "options/suggestion.h"
@@ -29,7 +30,7 @@ static const struct option flags[] = {
         { "profile", required_argument, NULL, PROFILE },
 };
 
-enum { FLAG_COUNT = sizeof flags / sizeof flags[0], OWN_MAX = 64 };
+enum { FLAG_COUNT = sizeof flags / sizeof flags[0], OWN_MAX = 128 };
 
 typedef struct wanted {
         const char *host, *port, *alternatives, *password_file, *token_file, *profile;
@@ -450,16 +451,18 @@ static void make_grammar(grammar *g, const char *own_letters, const struct optio
         size_t count = FLAG_COUNT;
         *g = (grammar) {0};
         memcpy(g->options, flags, sizeof flags);
-        for (; own->name != NULL && count < FLAG_COUNT + OWN_MAX; own++)
+        for (; own->name != NULL; own++) {
+                rq_assert(count < FLAG_COUNT + OWN_MAX);
                 g->options[count++] = *own;
+        }
         (void) snprintf(g->letters, sizeof g->letters, "%s:a:s:H:p:P:ic:d:k:u:t:%s", in_order ? "-" : "",
                         own_letters + (own_letters[0] == '-'));
 }
 
 /* The options of each version after 0.5, newest first. None makes an abbreviation of an older option ambiguous. */
 static const char *const recent_options[] = {
-        " allow before-migration convention heartbeat interval name out-of-order placeholder skip spreadsheet"
-        " transactions with-access ",
+        " allow backup before-migration convention heartbeat interval kill leader name out-of-order placeholder program"
+        " save-token skip spreadsheet transactions upgrade with-access ",
         " baseline concurrent databases dry-run force jobs sort status with-owner write ",
 };
 

@@ -15,10 +15,12 @@
 #include "core/query.h"
 #include "server/fields.h"
 #include "server/namespace.h"
+#include "state/config_file.h"
 
 enum { SECRET_BYTES_MAX = 512, VARIABLE_BYTES = 48, UNIX_PATH_BYTES_MAX = 107 };
 
 #define FLAGS(X)                                                                                                       \
+        X(CONFIG, "config", "FILE", "", "File with RQ_PROXY_ variables, such as the app.conf of rqctl init")           \
         X(NODES, "nodes", "URL,...", "", "Initial node URLs; the proxy discovers the others (required)")               \
         X(LISTEN, "listen", "ADDRESS,...", "localhost:4000", "Listen addresses: host:port or unix:/path")              \
         X(DATABASE, "database", "NAME", "", "Serve only this database, for clients that cannot use a base URL")        \
@@ -71,7 +73,8 @@ typedef struct reader {
 #define complain(in, ...) (rq_buf_printf((in)->problem, __VA_ARGS__) < 0 ? RQ_ENOMEM : RQ_ECONFIG)
 
 void proxy_config_print_help(FILE *out) {
-        (void) fputs("Usage: rq-proxy -nodes URL,URL [-listen localhost:4000] [OPTION...]\n\n"
+        (void) fputs("Usage: rq-proxy -nodes URL,URL [-listen localhost:4000] [OPTION...]\n"
+                     "       rq-proxy -config FILE [OPTION...]\n\n"
                      "Gives an application one address for an rq cluster. If a node fails, the proxy\n"
                      "retries requests on another node, and never applies a write twice.\n\n", out);
         for (size_t i = 0; i < FLAG_COUNT; i++) {
@@ -87,15 +90,31 @@ void proxy_config_print_help(FILE *out) {
 
 /* --- sources ------------------------------------------------------------------ */
 
-static void read_environment(reader *in) {
+static const char *variable_of(size_t id, char name[static VARIABLE_BYTES]) {
+        (void) snprintf(name, VARIABLE_BYTES, VARIABLE_PREFIX "%s", flags[id].name);
+        for (char *p = name; *p != '\0'; p++)
+                *p = *p == '-' ? '_' : (char) toupper((unsigned char) *p);
+        return name;
+}
+
+static variable_kind kind_of_variable(const char *name) {
+        for (size_t i = 0; i < FLAG_COUNT; i++)
+                if (i != FLAG_CONFIG && strcmp(name, variable_of(i, (char[VARIABLE_BYTES]) {0})) == 0)
+                        return strcmp(flags[i].value_name, "FILE") == 0 || strcmp(flags[i].value_name, "DIR") == 0
+                                       ? VARIABLE_PATH : VARIABLE_TEXT;
+        return strcmp(name, VARIABLE_PREFIX "PASSWORD") == 0 ? VARIABLE_TEXT : VARIABLE_UNKNOWN;
+}
+
+/* Gives a value to each flag that the command line has not set. */
+static rq_err read_environment(reader *in) {
+        const char *file = in->values[FLAG_CONFIG] ?: getenv(VARIABLE_PREFIX "CONFIG") ?: "";
+        const rq_err r = file[0] != '\0' ? config_file_apply(file, kind_of_variable, in->problem) : RQ_OK;
         for (size_t i = 0; i < FLAG_COUNT; i++) {
-                char name[VARIABLE_BYTES];
-                (void) snprintf(name, sizeof name, "RQ_PROXY_%s", flags[i].name);
-                for (char *p = name; *p != '\0'; p++)
-                        *p = *p == '-' ? '_' : (char) toupper((unsigned char) *p);
-                const char *value = getenv(name);
-                in->values[i] = value != NULL && value[0] != '\0' ? value : flags[i].initial;
+                const char *value = getenv(variable_of(i, (char[VARIABLE_BYTES]) {0}));
+                if (in->values[i] == NULL)
+                        in->values[i] = value != NULL && value[0] != '\0' ? value : flags[i].initial;
         }
+        return r;
 }
 
 static rq_err complain_unknown(reader *in, rq_bytes name) {
@@ -369,13 +388,12 @@ static rq_err read_values(reader *in) {
 rq_err proxy_config_load(int argc, char **argv, proxy_config *config, rq_buf *problem) {
         reader in = { .config = config, .problem = problem };
         rq_err r = RQ_OK;
-        read_environment(&in);
         for (int at = 1; r >= 0 && at < argc; at++)
                 r = read_flag(&in, argc, argv, &at);
         if (r >= 0 && in.nodes.size > 0)
                 r = rq_buf_append(&in.nodes, "", 1);
         if (r >= 0 && config->action <= CONFIG_CHECK)
-                r = read_values(&in);
+                r = read_environment(&in) ?: read_values(&in);
         rq_buf_done(&in.nodes);
         return r;
 }

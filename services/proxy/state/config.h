@@ -1,4 +1,5 @@
-/* The proxy's flags. The command line overrides the environment, where -ca-cert is RQ_PROXY_CA_CERT. */
+/* The proxy's flags. The command line overrides the environment, where -ca-cert is RQ_PROXY_CA_CERT, and that
+ * overrides the file of -config. */
 #ifndef RQ_PROXY_CONFIG_H
 #define RQ_PROXY_CONFIG_H
 
@@ -40,8 +41,8 @@ typedef struct proxy_config {
         rq_log_format log_format;
 } proxy_config;
 
-/* Fills a zeroed config, which needs proxy_config_done() even after an error. Reads the password file, but no other.
- * Errors: RQ_ECONFIG (problem has one line), RQ_ENOMEM. */
+/* Fills a zeroed config, which needs proxy_config_done() even after an error. Reads -config and the password
+ * file, but no other. Errors: RQ_ECONFIG (problem has one line), RQ_ENOMEM. */
 rq_err proxy_config_load(int argc, char **argv, proxy_config *config, rq_buf *problem);
 void proxy_config_done(proxy_config *config);
 

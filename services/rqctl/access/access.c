@@ -10,6 +10,10 @@ const char *control_misused_access_option(const control *c, control_run run) {
                 return "--access must be replace or skip";
         if (a->expires != NULL && run != control_token_create && a->owner == NULL)
                 return "--expires applies only to token create, and to database create with --owner";
+        if (a->token_file != NULL && run != control_token_create && a->owner == NULL)
+                return "--save-token needs --owner USER, whose token it saves";
+        if (a->token_file != NULL && c->s.style.form == ROWS_JSON)
+                return "pass either --save-token, or --json, which prints the token";
         if (c->tables != NULL && (a->owner != NULL || a->roles != NULL || a->expires != NULL))
                 return "--table applies only to grant, revoke and undo";
         if (a->repeats_list && (grants || a->roles != NULL))

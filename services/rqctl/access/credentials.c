@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "access/tasks.h"
+#include "access/token_file.h"
 #include "base/cleanup.h"
 #include "base/utf8.h"
 #include "task/reply.h"
@@ -109,7 +110,10 @@ void control_token_list(control *c, int count, char **words) {
 void control_token_create(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        RQ_CLEANUP(token_file_done) token_file file = {0};
         (void) count;
+        if (!token_file_create(c, &file))
+                return;
         rq_err built = body_put_text(&body, "user", words[1]);
         if (built >= 0)
                 built = body_put_text(&body, "expires", c->access.expires);
@@ -117,7 +121,7 @@ void control_token_create(control *c, int count, char **words) {
                 built = body_put_text(&body, "comment", c->access.comment);
         const char *text = body_end(c, &body, built);
         if (text != NULL && reply_ask(c, "POST", "access/tokens", text, &r))
-                control_done(c, "%.*s", TEXT_OF(document_text(r.root, "token")));
+                token_file_deliver(c, &file, document_text(r.root, "token"));
         if (text != NULL && reply_may_have_lost_token(c, &r))
                 session_error(&c->s, "a token may have been created, but it cannot be shown. Look for it with rqctl "
                               "token list %s, and revoke it", words[1]);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "access/token_file.h"
 #include "base/cleanup.h"
 #include "client/session/other_databases.h"
 #include "client/sql/moments.h"
@@ -135,15 +136,16 @@ static void report_url(control *c, const char *verb, const char *name, const rep
         reply_show_warnings(c, r);
 }
 
-static void report_owner(control *c, const char *name, const reply *r) {
+static void report_owner(control *c, const char *name, const reply *r, token_file *file) {
         const json_value *token = json_member(r->root, "owner");
         const rq_bytes id = document_text(token, "id"), secret = document_text(token, "token"),
                        expires = document_text(token, "expires");
         report_url(c, "Created", name, r);
         control_done(c, "Created the user and role %s, with all privileges in this database only.", c->access.owner);
-        control_done(c, "Token %.*s (expires: %.*s). It is shown only once:", TEXT_OF(id),
-                     TEXT_OF(expires.size > 0 ? expires : rq_bytes_text("never")));
-        control_done(c, "%.*s", TEXT_OF(secret));
+        control_done(c, "Token %.*s (expires: %.*s).%s", TEXT_OF(id),
+                     TEXT_OF(expires.size > 0 ? expires : rq_bytes_text("never")),
+                     file->path == NULL ? " It is shown only once:" : "");
+        token_file_deliver(c, file, secret);
 }
 
 /* Begins an object with the settings that options have chosen, unless there are none. */
@@ -158,18 +160,19 @@ static rq_err put_settings(rq_buf *body, const database_settings *settings) {
 void control_database_create(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
+        RQ_CLEANUP(token_file_done) token_file file = {0};
         const char *owner = c->access.owner;
         database_choice name;
         (void) count;
         const char *text = body_end(c, &body, put_settings(&body, &c->databases.settings)
                                                       ?: body_put_text(&body, "owner", owner)
                                                       ?: body_put_text(&body, "expires", c->access.expires));
-        if (text == NULL || !read_name(c, words[1], &name))
+        if (text == NULL || !read_name(c, words[1], &name) || !token_file_create(c, &file))
                 return;
         if (owner == NULL && change(c, "PUT", words[1], "", text, &r))
                 report_url(c, "Created", words[1], &r);
         if (owner != NULL && database_create_owned(c, &name, text, &r) && reply_needs_words(c, &r))
-                report_owner(c, words[1], &r);
+                report_owner(c, words[1], &r, &file);
         if (owner != NULL && reply_may_have_lost_token(c, &r))
                 session_error(&c->s, "the database, its user and a token are created together or not at all. If rqctl "
                               "database list shows %s, get a new token with rqctl token create %s --expires never, and "

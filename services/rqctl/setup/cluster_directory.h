@@ -9,6 +9,9 @@
 #include "client/session/session.h"
 #include "setup/member_settings.h"
 
+#define PROXY_DIR "rq-proxy"
+#define PROXY_CONFIG PROXY_DIR "/app.conf"
+
 #define CLUSTER_HAS_NO_CA "%s contains no CA: run this where rqctl init ran, or pass that directory with --dir"
 
 /* The exit codes of a node's "install.sh --check". */

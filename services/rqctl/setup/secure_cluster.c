@@ -14,8 +14,6 @@
 #include "setup/new_cluster.h"
 #include "users/password.h"
 
-#define PROXY_DIR "rq-proxy"
-
 enum { PASSWORD_RANDOM_BYTES = 24, PASSWORD_BYTES = 2 * PASSWORD_RANDOM_BYTES + 1 };
 
 __attribute__((format(printf, 4, 5))) static bool write_private(const new_cluster *k, int fd, const char *name,
@@ -81,7 +79,8 @@ static bool write_proxy(const new_cluster *k) {
         RQ_CLEANUP(rq_closep) int fd = openat(k->folder_fd, PROXY_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         return cluster_file_copy(k->s, k->folder_fd, "clients-ca.pem", fd, 0644) &&
                write_private(k, fd, "app.conf",
-                             "# On a machine with the package rq-proxy, run as root:\n"
+                             "# rqctl start runs the proxy with this file, as does rq-proxy -config FILE.\n"
+                             "# For a service on a machine with the package rq-proxy, run as root:\n"
                              "#   install -g rq-proxy -m 0640 " PROXY_DIR "/* /etc/rq-proxy/\n"
                              "#   systemctl enable --now rq-proxy@app.socket\n"
                              "RQ_PROXY_NODES=%s\nRQ_PROXY_CA_CERT=/etc/rq-proxy/clients-ca.pem\n"
@@ -136,7 +135,7 @@ static bool replace_urls(session *s, const char *directory, const char *name, co
 
 bool secure_cluster_update_clients(session *s, const char *directory, const char *urls) {
         return replace_urls(s, directory, PROFILE_NAME, "\nnodes = ", urls) &&
-               replace_urls(s, directory, PROXY_DIR "/app.conf", "\nRQ_PROXY_NODES=", urls);
+               replace_urls(s, directory, PROXY_CONFIG, "\nRQ_PROXY_NODES=", urls);
 }
 
 void secure_cluster_forget_node(session *s, const char *id) {

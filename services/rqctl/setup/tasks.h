@@ -7,6 +7,10 @@
 /* install.c */
 void control_install(control *c, int count, char **words);
 
+/* start_stop.c */
+void control_start(control *c, int count, char **words);
+void control_stop(control *c, int count, char **words);
+
 /* renewal.c */
 void control_renew(control *c, int count, char **words);
 

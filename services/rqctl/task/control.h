@@ -36,6 +36,7 @@ typedef struct database_options {
 typedef struct access_options {
         const char *roles, *claims;   /* separated by commas */
         const char *expires, *comment, *owner;
+        const char *token_file;       /* --save-token */
         const char *load_mode;        /* --access: "replace" or "skip" */
         bool with_access;             /* of backup and load: the file is an archive of one database */
         bool no_password;
@@ -77,8 +78,12 @@ typedef struct control {
         bool pod;               /* --pod */
         const char *folder;     /* --dir */
         bool secure;            /* of init */
+        const char *backup;     /* of init: the destination, or NULL */
+        const char *program;    /* of install and start, or NULL */
+        bool upgrade;           /* of install */
+        bool leader, kill;      /* of stop */
         bool replica;           /* of node add */
-        const char *ssh;        /* of install and certificates renew, or NULL */
+        const char *ssh;        /* of the tasks that log in to machines, or NULL */
         uint64_t wait_us;       /* of those and migrate; 0: the default */
         const char *from, *to, *tables; /* --from, --to, --table; or NULL */
         bool dry_run;           /* of undo and database restore */
