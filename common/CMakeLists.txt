@@ -40,7 +40,7 @@ add_library(rq_database STATIC database/function_table.c database/integrity.c da
             database/page_set.c database/page_stream.c database/regexp.c database/uuid_functions.c)
 target_link_libraries(rq_database PUBLIC rq_base rq_sqlite PRIVATE rq_pcre2)
 
-add_library(rq_validity STATIC tls/validity.c)
+add_library(rq_validity STATIC tls/system_ca.c tls/validity.c)
 target_link_libraries(rq_validity PUBLIC rq_base PRIVATE PkgConfig::OPENSSL)
 
 add_library(rq_tls STATIC tls/tls.c tls/tls_watch.c)
@@ -67,6 +67,12 @@ target_link_libraries(rq_settings PUBLIC rq_json)
 
 add_library(rq_users STATIC users/users.c users/password.c users/crypt_library.c)
 target_link_libraries(rq_users PUBLIC rq_base PRIVATE rq_json ${CMAKE_DL_LIBS})
+
+if(RQ_ONE_FILE)
+  set_source_files_properties(base/sibling.c users/crypt_library.c PROPERTIES COMPILE_DEFINITIONS RQ_ONE_FILE)
+  set_source_files_properties(ipc/ipc_dealer.c PROPERTIES COMPILE_OPTIONS -fvisibility=hidden) # its pthread_setschedparam() is not for extensions
+  target_link_libraries(rq_users PRIVATE PkgConfig::CRYPT)
+endif()
 
 # What the gateway and the proxy speak with clients.
 add_library(rq_server STATIC server/encoding.c server/fields.c server/http_answer.c server/http_conn.c server/http_encoding.c

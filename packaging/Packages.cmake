@@ -8,7 +8,8 @@ else()
 endif()
 set(RQ_READERS_SINCE 0.7.0 CACHE STRING "Oldest version that reads what this one writes to disk and says between nodes")
 
-install(TARGETS rq-consensus rq-store rq-gateway rq-backup rq-discovery rq-cdc rqd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
+install(TARGETS rq-consensus rq-store rq-gateway rq-backup rq-discovery rq-cdc rqd rqd-doctor RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
+install(TARGETS rqctl rqsql RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
 
 file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/packaging)
 if(NOT DEFINED ENV{SOURCE_DATE_EPOCH})

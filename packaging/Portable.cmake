@@ -1,8 +1,8 @@
 # The programs of the packages run on every Linux with glibc 2.34 and OpenSSL 3 (packaging/systems): what is named or made
 # differently from one to the next is part of them. glibc, OpenSSL, zlib, libcurl, libcrypt and libsystemd stay the
-# system's, which repairs them. Read when PkgConfig's targets are there.
+# system's, which repairs them. The one file (OneFile.cmake) starts from here. Read when PkgConfig's targets are there.
 option(RQ_PORTABLE "Link libraries in that differ between distributions, as packages do" OFF)
-if(NOT RQ_PORTABLE)
+if(NOT RQ_PORTABLE AND NOT RQ_ONE_FILE)
   return()
 endif()
 set(CMAKE_SKIP_BUILD_RPATH ON)
@@ -28,7 +28,12 @@ link_in(EDIT edit ${RQ_ARCHIVE_TINFO} ${RQ_ARCHIVE_BSD} ${RQ_ARCHIVE_MD})
 string(REGEX MATCH "^[0-9]+" gcc_major ${CMAKE_C_COMPILER_VERSION})
 find_library(RQ_ARCHIVE_STDCXX libstdc++.a PATHS /usr/lib/gcc/${CMAKE_LIBRARY_ARCHITECTURE}/${gcc_major} REQUIRED)
 add_library(rq_zmq_transports STATIC packaging/portable/zmq_transports.c)
-link_in(ZMQ zmq rq_zmq_transports ${RQ_ARCHIVE_SODIUM} ${RQ_ARCHIVE_STDCXX} rq_arc4random -shared-libgcc)
+link_in(ZMQ zmq rq_zmq_transports ${RQ_ARCHIVE_SODIUM} ${RQ_ARCHIVE_STDCXX} rq_arc4random)
+if(RQ_ONE_FILE)
+  include(${CMAKE_CURRENT_LIST_DIR}/OneFile.cmake)
+  return()
+endif()
+set_property(TARGET PkgConfig::ZMQ APPEND PROPERTY INTERFACE_LINK_LIBRARIES -shared-libgcc)
 
 # Debian's libcurl gives its functions a version that others' don't know. A program that was linked with one without
 # versions takes any.

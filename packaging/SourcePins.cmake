@@ -49,3 +49,15 @@ set(pcre2_locations
   debian:trixie
   https://github.com/PCRE2Project/pcre2/releases/download/pcre2-${pcre2_version}/pcre2-${pcre2_version}.tar.gz
   https://sources.buildroot.net/pcre2/pcre2-${pcre2_version}.tar.bz2)
+
+# Only for the one file (OneFile.cmake). All other builds use the system's libcurl.
+set(curl_version 8.22.0)
+set(curl_files COPYING CMakeLists.txt CMake/* include/curl/*.h lib/*.c lib/*.h lib/*.in lib/*/*.c lib/*/*.h lib/CMakeLists.txt lib/Makefile.inc
+    lib/Makefile.soname scripts/CMakeLists.txt)
+set(curl_sha256 65d00c879f4c627e98e430782dd06643c3b658e8b37e18edd3424af49a28a595)
+set(curl_marker lib/easy.c)
+set(curl_debian source curl)
+set(curl_locations
+  debian:forky
+  https://curl.se/download/curl-${curl_version}.tar.xz
+  https://github.com/curl/curl/releases/download/curl-8_22_0/curl-${curl_version}.tar.gz)

@@ -201,6 +201,26 @@ reproducible_tar() {
   tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u+w,go-w,a+rX -cf - "$@"
 }
 
+# Installs the cross compiler and the arm64 libraries. Sets the array toolchain to CMake's options for them.
+prepare_arm64() {
+  export RQ_SYSROOT=${XDG_CACHE_HOME:-${HOME:-}/.cache}/rq/arm64-sysroot
+  install_packages "${CROSS_PACKAGES[@]}" && "$rq_packaging/arm64-sysroot" "$RQ_SYSROOT" || return 1
+  toolchain=("-DCMAKE_TOOLCHAIN_FILE=$rq_packaging/arm64.cmake")
+}
+
+# Configures and builds programs for distribution in the directory $1, with the other arguments as options of CMake.
+build_for_distribution() {
+  local root build maps
+  reproducible_environment
+  root=$(cd "$rq_packaging/.." && pwd)
+  build=$1
+  shift
+  # No paths of this machine in the programs. The last match counts, and the build directory may be inside the source.
+  maps=("-ffile-prefix-map=${XDG_CACHE_HOME:-${HOME:-}/.cache}/rq=cache" "-ffile-prefix-map=$root=." "-ffile-prefix-map=$build=build")
+  cmake -G Ninja -S "$root" -B "$build" -DRQ_WERROR=ON -DCMAKE_C_FLAGS="${CFLAGS:+$CFLAGS }$(printf '%q ' "${maps[@]}")" "$@" >/dev/null || return 1
+  cmake --build "$build" >"$build/ninja.log" || { tail -n 40 "$build/ninja.log" >&2; return 1; }
+}
+
 # Configures a build, whose output is shown only if it fails, and builds the targets behind "--", with ninja's own progress.
 build_in() {
   local folder=$1 options=() log

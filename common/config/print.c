@@ -202,6 +202,8 @@ void config_print_help(const char *program, bool all) {
                               "  rqd verify-backup           check that a backup can be restored\n"
                               "  rqd recover                 recover from the permanent loss of a majority\n"
                               "  rqd accept-damage           accept damaged pages, to salvage a database\n"
+                              "  rqd links                   create rqctl, rqsql and rq-proxy as links to rqd,\n"
+                              "                              if it is the one file with all programs\n"
                               "  rqd help, rqd version       the same as --help and --version\n");
         if (users != 0)
                 (void) printf("\nAll programs of a node accept the same flags. %s uses these:\n", program);

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tls/system_ca.h"
+
 static const char *variable(const char *name) {
         const char *value = getenv(name);
         return value != NULL && value[0] != '\0' ? value : NULL;
@@ -41,7 +43,7 @@ void rq_trust_add_directories(SSL_CTX *context) {
 }
 
 void rq_trust_environment(CURL *curl) {
-        const char *file = variable("SSL_CERT_FILE");
+        const char *file = variable("SSL_CERT_FILE") ?: rq_system_ca_file();
         if (file != NULL)
                 (void) curl_easy_setopt(curl, CURLOPT_CAINFO, file);
         if (variable("SSL_CERT_DIR") != NULL)

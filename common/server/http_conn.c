@@ -492,7 +492,7 @@ rq_err conn_new(http_server *server, int take_fd, bool is_unix) {
                 return r;
         }
         claims_add(conn);
-        requests_init(conn);
+        http_requests_init(conn);
         rq_list_init(&conn->dirty_node);
         rq_list_init(&conn->idle_node);
         rq_list_append(&server->conns, &conn->node);

@@ -587,7 +587,7 @@ void requests_go_on(void *arg) {
 
 /* --- life ------------------------------------------------------------------- */
 
-void requests_init(http_conn *conn) {
+void http_requests_init(http_conn *conn) {
         llhttp_init(&conn->in.parser, HTTP_REQUEST, conn->server->limits.relays ? &relay_settings : &settings);
         llhttp_set_lenient_spaces_after_chunk_size(&conn->in.parser,
                                                    1); /* rqlite takes them, and every reader sees the same size */

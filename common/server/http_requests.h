@@ -6,7 +6,7 @@
 
 #include "server/http_state.h"
 
-void requests_init(http_conn *conn);
+void http_requests_init(http_conn *conn);
 void requests_done(http_conn *conn);
 void requests_forget(http_conn *conn); /* to be called between two requests */
 

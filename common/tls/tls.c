@@ -15,6 +15,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/health.h"
+#include "tls/system_ca.h"
 #include "tls/validity.h"
 
 enum {
@@ -220,7 +221,7 @@ static rq_err load_ca(const rq_tls *tls, SSL_CTX *context, rq_buf *authorities, 
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
         size_t count = 0;
         if (tls->files[CA] == NULL)
-                return SSL_CTX_set_default_verify_paths(context) == 1 ? RQ_OK : RQ_ENOMEM;
+                return rq_system_ca_load(context);
         rq_err r = read_file(tls, CA, &content, problem);
         if (r < 0)
                 return r;

@@ -6,6 +6,15 @@
 #include <stddef.h>
 #include <string.h>
 
+#ifdef RQ_ONE_FILE
+
+const crypt_library *crypt_library_get(void) {
+        static const crypt_library linked = { crypt_checksalt, crypt_gensalt_rn, crypt_r };
+        return &linked;
+}
+
+#else
+
 static crypt_library library;
 static bool is_there;
 
@@ -32,3 +41,5 @@ const crypt_library *crypt_library_get(void) {
         (void) pthread_once(&once, open_library);
         return is_there ? &library : NULL;
 }
+
+#endif

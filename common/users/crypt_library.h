@@ -1,6 +1,6 @@
 /* The machine's libcrypt, which is opened when it is first needed. Debian and Ubuntu call its file
  * libcrypt.so.1, Fedora and RHEL libcrypt.so.2. So a program that is linked with one of them
- * doesn't start on the other systems. */
+ * doesn't start on the other systems. The one file has its own copy linked in. */
 #ifndef RQ_USERS_CRYPT_LIBRARY_H
 #define RQ_USERS_CRYPT_LIBRARY_H
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Prints a CycloneDX 1.5 SBOM of a release: its files, and the third-party code in its programs and its image.
 
-Shared libraries that the packages take from the user's system are not part of the release, and are not listed.
+Shared libraries that the packages take from the user's system are not part of the release, and are not listed. The one file has its
+own copies of some: their property rq:use is "in-the-one-file". It also contains all that is "compiled-in" or "linked-statically".
 """
 
 import argparse
@@ -16,12 +17,14 @@ import uuid
 
 Json = dict[str, object]
 
-PINNED_LICENSES = {"sqlite": "blessing", "musl": "MIT", "llhttp": "MIT", "pcre2": "BSD-3-Clause"}
-# The Debian package of each archive that packaging/Portable.cmake links in.
+PINNED_LICENSES = {"sqlite": "blessing", "musl": "MIT", "llhttp": "MIT", "pcre2": "BSD-3-Clause", "curl": "curl"}
+ONE_FILE_PINS = {"curl"}
+# The Debian package of each archive that packaging/Portable.cmake or OneFile.cmake links in.
 ARCHIVE_PACKAGES = {
     "libevent_core.a": "libevent-dev", "libprotobuf-c.a": "libprotobuf-c-dev", "libjansson.a": "libjansson-dev", "libzstd.a": "libzstd-dev",
     "libsodium.a": "libsodium-dev", "libtinfo.a": "libncurses-dev", "libbsd.a": "libbsd-dev", "libmd.a": "libmd-dev", "libedit.a": "libedit-dev",
     "libstdc++.a": "libstdc++-12-dev", "libzmq.a": "libzmq3-dev",
+    "libssl.a": "libssl-dev", "libcrypto.a": "libssl-dev", "libz.a": "zlib1g-dev", "libcrypt.a": "libcrypt-dev",
 }
 
 
@@ -40,22 +43,27 @@ def read_packages(path: pathlib.Path) -> dict[str, str]:
 
 def pinned(source: pathlib.Path) -> list[Json]:
     pins = re.findall(r"^set\((\w+)_version (\S+)\)", (source / "packaging/SourcePins.cmake").read_text(), re.M)
-    found = {name: component(name, version, f"pkg:generic/{name}@{version}", "compiled-in") | {"licenses": [{"license": {"id": PINNED_LICENSES[name]}}]}
+    found = {name: component(name, version, f"pkg:generic/{name}@{version}", "in-the-one-file" if name in ONE_FILE_PINS else "compiled-in")
+             | {"licenses": [{"license": {"id": PINNED_LICENSES[name]}}]}
              for name, version in pins}
     patches = sorted(patch.name for patch in (source / "packaging/sqlite").glob("*.patch"))
     found["sqlite"]["pedigree"] = {"notes": "Modified by the patches in packaging/sqlite: " + ", ".join(patches)}
     return list(found.values())
 
 
+def archive_packages(cache: pathlib.Path, installed: dict[str, str]) -> set[str]:
+    archives = re.findall(r"^RQ_ARCHIVE_\w+:FILEPATH=.*/(.+)$", cache.read_text(), re.M)
+    for archive in archives:
+        if ARCHIVE_PACKAGES.get(archive) not in installed:
+            sys.exit(f"sbom.py: cannot find the {cache.parent.name} package of {archive}. Update ARCHIVE_PACKAGES.")
+    return {ARCHIVE_PACKAGES[archive] for archive in archives}
+
+
 def linked(architecture: str, inputs: pathlib.Path) -> list[Json]:
     installed = read_packages(inputs / "build-packages")
-    found = []
-    for archive in sorted(re.findall(r"^RQ_ARCHIVE_\w+:FILEPATH=.*/(.+)$", (inputs / "CMakeCache.txt").read_text(), re.M)):
-        name = ARCHIVE_PACKAGES.get(archive, "")
-        if name not in installed:
-            sys.exit(f"sbom.py: cannot find the {architecture} package of {archive}. Update ARCHIVE_PACKAGES.")
-        found.append(debian_component(name, installed[name], architecture, "linked-statically"))
-    return found
+    uses = (dict.fromkeys(archive_packages(inputs / "one-file-CMakeCache.txt", installed), "in-the-one-file")
+            | dict.fromkeys(archive_packages(inputs / "CMakeCache.txt", installed), "linked-statically"))
+    return [debian_component(name, installed[name], architecture, use) for name, use in sorted(uses.items())]
 
 
 def artifact(path: pathlib.Path) -> Json:
@@ -67,7 +75,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--version", required=True)
     parser.add_argument("--source", type=pathlib.Path, required=True, help="the unpacked source archive")
-    parser.add_argument("--inputs", type=pathlib.Path, required=True, help="has a directory for each architecture, with CMakeCache.txt, build-packages and image-packages")
+    parser.add_argument("--inputs", type=pathlib.Path, required=True, help="has a directory for each architecture, with CMakeCache.txt, one-file-CMakeCache.txt, build-packages and image-packages")
     parser.add_argument("files", type=pathlib.Path, nargs="+")
     args = parser.parse_args()
     commit, epoch = (args.source / "COMMIT").read_text().split()

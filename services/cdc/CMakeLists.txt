@@ -5,5 +5,5 @@ target_include_directories(rq_cdc_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_cdc_parts PUBLIC rq_base rq_config rq_dealer rq_ipc rq_log rq_loop rq_node rq_proto rq_service PkgConfig::JANSSON
                       PRIVATE rq_settings rq_http Threads::Threads PkgConfig::OPENSSL)
 
-add_executable(rq-cdc main.c)
+rq_add_program(rq-cdc main.c)
 target_link_libraries(rq-cdc PRIVATE rq_cdc_parts)

@@ -26,5 +26,5 @@ target_sources(rq_consensus_parts PRIVATE service.c)
 target_link_libraries(rq_consensus_parts PUBLIC rq_consensus_core rq_consensus_io rq_consensus_peer rq_config rq_ipc rq_log rq_service
                       PRIVATE rq_json rq_share_report rq_users PkgConfig::JANSSON PkgConfig::OPENSSL)
 
-add_executable(rq-consensus main.c)
+rq_add_program(rq-consensus main.c)
 target_link_libraries(rq-consensus PRIVATE rq_consensus_parts rq_service)

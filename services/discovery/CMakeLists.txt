@@ -5,5 +5,5 @@ target_include_directories(rq_discovery_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}
 target_link_libraries(rq_discovery_parts PUBLIC rq_base rq_config rq_dealer rq_ipc rq_log rq_loop rq_proto rq_service PkgConfig::JANSSON
                       PRIVATE rq_settings rq_http Threads::Threads resolv)
 
-add_executable(rq-discovery main.c)
+rq_add_program(rq-discovery main.c)
 target_link_libraries(rq-discovery PRIVATE rq_discovery_parts)

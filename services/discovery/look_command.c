@@ -20,7 +20,7 @@ static void on_alarm(int number) {
 static void config_freep(rq_config **config) { *config = rq_config_free(*config); }
 static void disco_freep(disco_config **config) { *config = disco_config_free(*config); }
 
-int look_command(int argc, char **argv) {
+int discovery_look(int argc, char **argv) {
         RQ_CLEANUP(config_freep) rq_config *config = NULL;
         RQ_CLEANUP(disco_freep) disco_config *disco = NULL;
         RQ_CLEANUP(rq_buf_done) rq_buf found = {0}, problem = {0};

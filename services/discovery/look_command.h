@@ -3,6 +3,6 @@
 #ifndef RQ_DISCOVERY_LOOK_COMMAND_H
 #define RQ_DISCOVERY_LOOK_COMMAND_H
 
-int look_command(int argc, char **argv);
+int discovery_look(int argc, char **argv);
 
 #endif

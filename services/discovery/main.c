@@ -18,7 +18,7 @@ static int is_configured(int argc, char **argv) {
 
 int main(int argc, char **argv) {
         if (argc > 1 && strcmp(argv[1], "look") == 0)
-                return look_command(argc - 1, argv + 1);
+                return discovery_look(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "is-configured") == 0)
                 return is_configured(argc - 1, argv + 1);
         return rq_service_main(argc, argv, &discovery_service);

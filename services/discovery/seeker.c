@@ -163,13 +163,13 @@ static void *run(void *arg) {
                 s->poked = false;
                 (void) pthread_mutex_unlock(&s->lock);
                 /* Without rq-consensus there is nobody to tell. */
-                if (node.known && (d != NULL || directory_open(s->o.config, &s->stop, &d) >= 0))
+                if (node.known && (d != NULL || directory_new(s->o.config, &s->stop, &d) >= 0))
                         ask(s, d, &node);
                 (void) pthread_mutex_lock(&s->lock);
                 rest(s, &node);
                 (void) pthread_mutex_unlock(&s->lock);
         }
-        (void) directory_close(d);
+        (void) directory_free(d);
         return NULL;
 }
 
@@ -235,7 +235,7 @@ bool seeker_free(seeker *s) {
 
 /* --- for people ---------------------------------------------------------------------------- */
 
-static void directory_freep(directory **d) { *d = directory_close(*d); }
+static void directory_freep(directory **d) { *d = directory_free(*d); }
 
 rq_err seeker_ask_once(const disco_config *config, rq_buf *found, rq_buf *problem) {
         static const atomic_bool never = false;
@@ -243,7 +243,7 @@ rq_err seeker_ask_once(const disco_config *config, rq_buf *found, rq_buf *proble
         char addresses[DIRECTORY_ADDRESSES_MAX][RQ_ADDRESS_BYTES_MAX], list[SEEKER_LIST_BYTES];
         plan_records records;
         size_t count;
-        rq_err r = directory_open(config, &never, &d);
+        rq_err r = directory_new(config, &never, &d);
         if (r < 0)
                 return r;
         if (!directory_has_records(config)) {

@@ -13,7 +13,7 @@ target_include_directories(rq_gateway_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_gateway_parts PUBLIC rq_base rq_json rq_gzip rq_loop rq_ipc rq_log rq_config rq_database rq_proto rq_service
                       rq_share_report PkgConfig::JANSSON PkgConfig::ZLIB m)
 
-add_executable(rq-gateway main.c)
+rq_add_program(rq-gateway main.c)
 target_link_libraries(rq-gateway PRIVATE rq_gateway_parts)
 
 add_custom_target(rq_build_info BYPRODUCTS ${CMAKE_CURRENT_BINARY_DIR}/build_info.h

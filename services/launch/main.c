@@ -12,6 +12,7 @@
 #include "base/sibling.h"
 #include "config/config.h"
 #include "core/command.h"
+#include "io/links.h"
 #include "io/ports.h"
 #include "io/report.h"
 #include "log/log.h"
@@ -132,6 +133,17 @@ static int run(const rq_config *config, char **argv) {
         return r == RQ_OK ? supervisor_run(s) : RQ_EXIT_FAILURE;
 }
 
+static bool is_help(const char *word) {
+        return word != NULL && (strcmp(word, "--help") == 0 || strcmp(word, "-help") == 0 || strcmp(word, "-h") == 0);
+}
+
+/* Older versions have no such command, so "rqd links" still runs the node in a directory of that name. */
+static bool is_links_command(int argc, char **argv) {
+        if (argc < 2 || argc > 3 || strcmp(argv[1], "links") != 0)
+                return false;
+        return argc == 2 ? !is_folder("links") : argv[2][0] != '-' || is_help(argv[2]);
+}
+
 int main(int argc, char **argv) {
         RQ_CLEANUP(config_freep) rq_config *config = NULL;
         static char help[] = "--help", version[] = "--version";
@@ -140,6 +152,8 @@ int main(int argc, char **argv) {
 
         if (!rq_program_standard_files())
                 return RQ_EXIT_FAILURE;
+        if (is_links_command(argc, argv))
+                return is_help(argv[2]) ? links_help() : links_command(argv[2]);
         command_kind kind = argc > 1 && argv[1][0] != '-' ? command_of(argv[1], &advice) : COMMAND_NONE;
         if (kind > COMMAND_BACKUP && is_folder(argv[1]))
                 kind = COMMAND_NONE;

@@ -5,5 +5,5 @@ target_include_directories(rq_proxy_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_proxy_parts PUBLIC rq_base rq_hrana rq_llhttp rq_log rq_loop rq_proto rq_server rq_service rq_tls PkgConfig::JANSSON
                       PRIVATE rq_share_report Threads::Threads)
 
-add_executable(rq-proxy main.c)
+rq_add_program(rq-proxy main.c)
 target_link_libraries(rq-proxy PRIVATE rq_proxy_parts)

@@ -5,6 +5,5 @@ add_library(rq_rqsql_parts STATIC ${sources} options.c words.c)
 target_include_directories(rq_rqsql_parts PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rq_rqsql_parts PUBLIC rq_client PRIVATE PkgConfig::EDIT Threads::Threads)
 
-add_executable(rqsql main.c)
+rq_add_program(rqsql main.c)
 target_link_libraries(rqsql PRIVATE rq_rqsql_parts)
-install(TARGETS rqsql RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

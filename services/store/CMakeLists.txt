@@ -10,5 +10,5 @@ target_link_libraries(rq_store_parts PUBLIC rq_archive rq_base rq_config rq_data
 # Distances of vectors are the same on every CPU, also where the compiler knows a fused multiply-add.
 set_source_files_properties(core/vector.c PROPERTIES COMPILE_OPTIONS -ffp-contract=off)
 
-add_executable(rq-store main.c)
+rq_add_program(rq-store main.c)
 target_link_libraries(rq-store PRIVATE rq_store_parts)

@@ -112,7 +112,7 @@ static rq_err on_read_at(void *arg, ipc_link *link, const ipc_frame *frame) {
         rq__read_at__free_unpacked(m, NULL);
 
         /* If the gateway isn't connected (any more, or yet), it asks again if anybody still waits. */
-        gateway *gw = gateways_find(&s->gateways, &incarnation);
+        gateway *gw = gateway_links_find(&s->gateways, &incarnation);
         return gw == NULL ? RQ_OK : reads_start(s->reads, gw, &ask);
 }
 
@@ -123,7 +123,7 @@ static rq_err on_horizon(void *arg, ipc_link *link, const ipc_frame *frame) {
 
 static rq_err on_visible(void *arg, ipc_link *link, const ipc_frame *frame) {
         store *s = arg;
-        return link == s->consensus ? horizon_on_visible(s->horizon, frame) : RQ_OK;
+        return link == s->consensus ? horizon_take_visible(s->horizon, frame) : RQ_OK;
 }
 
 static rq_err on_query(void *arg, ipc_link *link, const ipc_frame *frame) {
@@ -222,7 +222,7 @@ static void consensus_down(store *s, ipc_link *link) {
 
 static void gateway_up(store *s, ipc_link *link) {
         gateway *gw;
-        if (gateways_add(&s->gateways, link, &gw) < 0) {
+        if (gateway_links_add(&s->gateways, link, &gw) < 0) {
                 ipc_link_close(link);
                 return;
         }
@@ -243,8 +243,8 @@ static void gateway_down(store *s, ipc_link *link) {
                         results_cancel(req);
         }
         rq_uuid incarnation = gw->incarnation;
-        gateways_remove(gw);
-        if (gateways_find(&s->gateways, &incarnation) != NULL)
+        gateway_links_remove(gw);
+        if (gateway_links_find(&s->gateways, &incarnation) != NULL)
                 return;
         registry_gateway(s->registry, &incarnation, false);
 }

@@ -9,7 +9,7 @@
 
 int main(int argc, char **argv) {
         if (argc > 1 && strcmp(argv[1], "restore") == 0)
-                return restored_main(argc - 1, argv + 1);
+                return restored_store_main(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "settings") == 0)
                 return restored_settings_main(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "verify-pages") == 0)

@@ -147,7 +147,7 @@ static void store_free(void *state) {
         s->change_links = change_links_free(s->change_links);
         s->router = router_free(s->router);
         mark_table_done(&s->marks.table);
-        inventory_done(&s->inventory);
+        inventory_release(&s->inventory);
         database_totals_done(&s->totals);
         rq_task_done(&s->stopped);
         rq_timer_done(&s->tick);
@@ -188,7 +188,7 @@ static rq_err store_start(rq_service *service, void **ret_state) {
         if (r >= 0)
                 r = store_databases_new(s);
         if (r >= 0)
-                r = relay_init(s);
+                r = relay_setup(s);
         if (r >= 0)
                 r = store_open_databases(s);
         if (r >= 0)

@@ -27,11 +27,11 @@ def arm64_cluster(r, work, tally):
     emulator, emulated = ["qemu-aarch64-static", "-L", sysroot], work / "emulated"
     emulated.mkdir()
     for program in r.unpack("arm64", work).iterdir():
-        if program.name == "rqd":  # it looks for the services next to itself
-            shutil.copy(program, emulated)
-        else:
-            (emulated / program.name).write_text('#!/bin/sh\nexec %s %s "$@"\n' % (" ".join(emulator), program))
-            (emulated / program.name).chmod(0o755)
+        (emulated / program.name).write_text('#!/bin/sh\nexec %s %s "$@"\n' % (" ".join(emulator), program))
+        (emulated / program.name).chmod(0o755)
+    # The one file would execute itself without the emulator. The package's launcher takes the scripts next to it.
+    run("dpkg-deb", "-x", str(r.directory / ("rq-server_%s-1_arm64.deb" % r.version)), str(work / "deb-launcher"))
+    shutil.copy(work / "deb-launcher/usr/sbin/rqd", emulated)
     cluster = Cluster(str(r.unpack("amd64", work) / "rqd"), 3, str(work), [*PATIENT, "-write-time-limit", "30m"])
     cluster[2].command[:1] = [*emulator, str(emulated / "rqd")]
     try:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The tarball's programs run with the oldest glibc in packaging/systems, and with OpenSSL 3.0. The libraries come from conda-forge."""
+"""The packages' programs and the tarball's one file run with the oldest glibc in packaging/systems, and with OpenSSL 3.0. The libraries come from conda-forge."""
 
 import glob
 import os
@@ -29,8 +29,9 @@ def with_old_libraries(root):
     return ["unshare", "-rm", "sh", "-c", script, str(glibc), str(root / "lib")]
 
 
-def the_guide_runs(c):
+def run_the_guide(c, rqd):
     """With TLS, hashed passwords, host names, a backup and the proxy, so that each library is used."""
+    c.args.rqd = rqd
     prefix, port, front = with_old_libraries(c.args.libraries), free_port(2), free_port()
     programs = pathlib.Path(c.args.rqd).parent
     node, proxy = c.node("n1", start=False), c.node("proxy", start=False, ports=(front, 0))
@@ -66,6 +67,14 @@ def the_guide_runs(c):
         c.check(mapped and all(path.startswith(str(c.args.libraries)) for path in mapped), f"{process.comm} uses this system's libraries: {mapped}")
 
 
+def the_packages_run(c):
+    run_the_guide(c, c.args.packaged)
+
+
+def the_one_file_runs(c):
+    run_the_guide(c, c.args.one_file)
+
+
 def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("packages", help="a directory that packaging/build-packages has filled")
@@ -78,8 +87,13 @@ def main():
         with tarfile.open(glob.glob(args.packages + "/*.tar.gz")[0]) as archive:
             archive.extraction_filter = getattr(tarfile, "data_filter", None)
             archive.extractall(top)
-        args.rqd, = glob.glob(top + "/*/bin/rqd")
-        return cases.main([the_guide_runs], cases.Case, args, lambda _: why)
+        args.one_file, = glob.glob(top + "/*/bin/rqd")
+        for deb in glob.glob(args.packages + "/*.deb"):
+            subprocess.run(["dpkg-deb", "-x", deb, top + "/deb"], check=True)
+        for program in pathlib.Path(top, "deb/usr/bin").iterdir():
+            program.rename(pathlib.Path(top, "deb/usr/sbin", program.name))
+        args.packaged = top + "/deb/usr/sbin/rqd"
+        return cases.main([the_packages_run, the_one_file_runs], cases.Case, args, lambda _: why)
 
 
 if __name__ == "__main__":

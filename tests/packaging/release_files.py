@@ -23,9 +23,11 @@ Group.objects.create(name="keepers")
 
 def checksums(r, work, tally):
     v = r.version
-    expected = {"README", r.source.name, r.image.name, r.wheel.name, "rq-%s.tgz" % v, "rq-%s.cdx.json" % v, "rq-%s-manual.tar.gz" % v}
+    expected = {"README", "copyright", r.source.name, r.image.name, r.wheel.name, "rq-%s.tgz" % v, "rq-%s.cdx.json" % v, "rq-%s-manual.tar.gz" % v}
     for architecture in r.architectures:
-        expected.add("rq-%s-linux-%s.tar.gz" % (v, architecture))
+        file = r.directory / ("rqd-%s-linux-%s" % (v, architecture))
+        expected |= {file.name, "rq-%s-linux-%s.tar.gz" % (v, architecture)}
+        tally.check(file.read_bytes() == (r.unpack(architecture, work) / "rqd").read_bytes(), "the tarball doesn't contain " + file.name)
         for package in ("rq-server", "rq-proxy"):
             expected |= {"%s_%s-1_%s.deb" % (package, v, architecture), "%s-dbgsym_%s-1_%s.ddeb" % (package, v, architecture),
                          "%s-%s-1.%s.rpm" % (package, v, RPM_ARCHITECTURES[architecture])}
@@ -44,6 +46,8 @@ def checksums(r, work, tally):
     for architecture in r.architectures:
         names = {c["name"] for c in components if c["type"] == "library" and (c["purl"].endswith("arch=" + architecture) or "pkg:generic" in c["purl"])}
         tally.check(names >= {"sqlite", "musl", "llhttp", "pcre2", "libzstd-dev", "libssl3", "ca-certificates"}, "the SBOM for %s: %s" % (architecture, sorted(names)))
+        own = {c["name"] for c in components if c["bom-ref"].endswith("#in-the-one-file")}
+        tally.check(own == {"curl", "libssl-dev", "zlib1g-dev", "libcrypt-dev"}, "the SBOM of the one file: %s" % sorted(own))
 
 
 def manual(r, work, tally):

@@ -120,6 +120,11 @@ def tarball(r, work, tally):
     for system in SYSTEMS:
         with booted(r, work, system) as machine:
             machine.sh("useradd -m tester")
+            machine.write_file("/file.sh", commands_after("## One file"))
+            machine.sh(as_user + "sh /file.sh")
+            machine.wait_ready()
+            tally.check(r.version in machine.sh("~tester/.local/bin/rqctl status"), system + ": rqctl doesn't show the one file's node")
+            machine.sh("pid=$(pgrep -x rqd) && kill $pid && tail --pid=$pid -f /dev/null")
             machine.write_file("/first.sh", commands_after("## Without root"))
             machine.sh(as_user + "sh /first.sh")
             serves(machine, r.version, tally)

@@ -9,7 +9,7 @@ void base_file_done(base_file *b) {
         *b = (base_file) {0};
 }
 
-rq_err base_file_encode(const base_file *b, rq_buf *out) {
+rq_err log_base_encode(const base_file *b, rq_buf *out) {
         uint8_t fixed[BASE_FILE_FIXED_BYTES] = {0}, crc[4];
         size_t begin = out->size;
         rq_put_u32(fixed, BASE_FILE_MAGIC);
@@ -30,7 +30,7 @@ rq_err base_file_encode(const base_file *b, rq_buf *out) {
         return rq_buf_append(out, crc, sizeof crc);
 }
 
-rq_err base_file_decode(rq_bytes content, base_file *ret_base) {
+rq_err log_base_decode(rq_bytes content, base_file *ret_base) {
         const uint8_t *in = content.data;
         if (content.size < BASE_FILE_FIXED_BYTES + 4 || rq_get_u32(in) != BASE_FILE_MAGIC ||
             rq_get_u32(in + content.size - 4) != rq_crc32c(0, in, content.size - 4))
@@ -65,12 +65,12 @@ rq_err base_file_load(const log_io *io, int dir_fd, base_file *ret_base) {
                 return RQ_OK;
         if (r == RQ_ETOOBIG)
                 return RQ_ECORRUPT;
-        return r < 0 ? r : base_file_decode(rq_buf_bytes(&content), ret_base);
+        return r < 0 ? r : log_base_decode(rq_buf_bytes(&content), ret_base);
 }
 
 rq_err base_file_store(const log_io *io, int dir_fd, const base_file *b) {
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
-        rq_err r = base_file_encode(b, &content);
+        rq_err r = log_base_encode(b, &content);
         return r < 0 ? r : log_io_replace(io, dir_fd, BASE_FILE_NAME, rq_buf_bytes(&content));
 }
 

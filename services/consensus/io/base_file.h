@@ -42,7 +42,7 @@ rq_err base_file_store(const log_io *io, int dir_fd, const base_file *b);
 rq_err base_file_remove(const log_io *io, int dir_fd);
 
 /* Errors: RQ_ECORRUPT, RQ_EVERSION, RQ_ENOMEM. */
-rq_err base_file_encode(const base_file *b, rq_buf *out);
-rq_err base_file_decode(rq_bytes content, base_file *ret_base);
+rq_err log_base_encode(const base_file *b, rq_buf *out);
+rq_err log_base_decode(rq_bytes content, base_file *ret_base);
 
 #endif

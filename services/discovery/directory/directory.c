@@ -18,7 +18,7 @@ bool directory_has_records(const disco_config *config) {
         return config->mode == DISCO_CONSUL || config->mode == DISCO_ETCD;
 }
 
-rq_err directory_open(const disco_config *config, const atomic_bool *cancelled, directory **ret_directory) {
+rq_err directory_new(const disco_config *config, const atomic_bool *cancelled, directory **ret_directory) {
         directory *d = calloc(1, sizeof *d);
         if (d == NULL)
                 return RQ_ENOMEM;
@@ -26,14 +26,14 @@ rq_err directory_open(const disco_config *config, const atomic_bool *cancelled, 
         d->functions = config->mode == DISCO_CONSUL ? &consul_functions : &etcd_functions;
         const rq_err r = directory_has_records(config) ? http_call_open(&d->store.http, config, cancelled) : RQ_OK;
         if (r < 0) {
-                (void) directory_close(d);
+                (void) directory_free(d);
                 return r;
         }
         *ret_directory = d;
         return RQ_OK;
 }
 
-directory *directory_close(directory *d) {
+directory *directory_free(directory *d) {
         if (d == NULL)
                 return NULL;
         http_call_close(&d->store.http);

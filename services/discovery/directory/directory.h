@@ -12,8 +12,8 @@
 typedef struct directory directory;
 
 /* cancelled: what a call looks at while it waits. Both are borrowed for the directory's life. */
-rq_err directory_open(const disco_config *config, const atomic_bool *cancelled, directory **ret_directory);
-directory *directory_close(directory *d); /* accepts NULL, returns it */
+rq_err directory_new(const disco_config *config, const atomic_bool *cancelled, directory **ret_directory);
+directory *directory_free(directory *d); /* accepts NULL, returns it */
 
 bool directory_has_records(const disco_config *config); /* Consul, etcd; else names */
 

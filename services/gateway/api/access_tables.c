@@ -117,7 +117,7 @@ static rq_err put_question(operation *op, const json_t *grants) {
                 r = statement_put_parameter(&op->statements, (rq_bytes) {0},
                                             &(value) { .kind = VALUE_TEXT, .bytes = rq_bytes_text(text) });
         op->statement_count = 1;
-        return r < 0 ? r : statement_end(&op->statements, start);
+        return r < 0 ? r : statement_finish(&op->statements, start);
 }
 
 /* False: the read was not started. */

@@ -190,7 +190,7 @@ static void take_parsed(hrana_socket *s, parsed_message *m) {
                 hrana_socket_end(s, WEBSOCKET_AGAINST_PROTOCOL,
                                  s->greeted ? "a message is a hello or a request" : "the first message is a hello");
         else
-                socket_streams_take(s, &m->message, &m->arena);
+                socket_streams_receive(s, &m->message, &m->arena);
 }
 
 static void parse_large(parsing *job) {
@@ -362,7 +362,7 @@ static bool is_idle(const hrana_socket *s, bool with_transactions) {
         if (s->check != 0 || s->waiting > 0 || s->frames.in.size > s->frames.at || s->frames.fragments.size > 0 ||
             s->ex->parsing != NULL)
                 return false;
-        return socket_streams_are_idle(s, with_transactions);
+        return socket_streams_all_idle(s, with_transactions);
 }
 
 void hrana_socket_end_idle(gateway *gw, bool with_transactions) {
@@ -382,7 +382,7 @@ static void on_free(exchange *ex) {
         hrana_socket *s = socket_of(ex);
         if (s == NULL)
                 return;
-        socket_streams_end(s);
+        socket_streams_finish(s);
         if (s->named != NULL)
                 named_release(s->named);
         forget_token(s);

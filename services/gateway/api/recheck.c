@@ -81,7 +81,7 @@ static void check_holdings(gateway *gw, uint64_t now_us) {
                 rq_list_append(&gw->holdings, &h->node);
                 if (!database_is_dropped(gw, h->database) && !holding_has_lost_user(gw, h, now_us))
                         continue;
-                holding_release(h);
+                holding_return(h);
                 kind->end(gw, h);
         }
 }

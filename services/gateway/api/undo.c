@@ -56,7 +56,7 @@ static const char *nothing_done(const exchange *ex) {
 static void refuse(exchange *ex, unsigned status, error_code error, const char *text) {
         const undo_request *r = exchange_own(ex);
         if (r->load.load != NULL)
-                load_fail(ex, status, error, text);
+                load_give_up(ex, status, error, text);
         else if (status == 503)
                 api_refuse_for_now(ex, error, text);
         else

@@ -847,6 +847,6 @@ void load_go_on(exchange *ex, load_next next) {
         pump(l);
 }
 
-void load_fail(exchange *ex, unsigned status, error_code error, const char *text) {
+void load_give_up(exchange *ex, unsigned status, error_code error, const char *text) {
         fail(load_of(ex), status, error, text);
 }

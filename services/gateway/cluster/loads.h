@@ -22,7 +22,7 @@ void load_gone(exchange *ex);
 /* Gives it up with this response. False: its last chunk was sent, or it has not begun. */
 bool load_end(exchange *ex, const failure_answer *why);
 
-/* Asked for more data, by calls of load_fed() and then load_go_on() or load_fail(), but not from within. */
+/* Asked for more data, by calls of load_fed() and then load_go_on() or load_give_up(), but not from within. */
 typedef void (*load_feed)(exchange *ex);
 
 /* From the gateway itself, in place of the client. begin: the first bytes of the data. nothing_done: a static text with
@@ -41,6 +41,6 @@ typedef enum load_next {
         LOAD_COMPLETE,
 } load_next;
 void load_go_on(exchange *ex, load_next next);
-void load_fail(exchange *ex, unsigned status, error_code error, const char *text); /* gives it up */
+void load_give_up(exchange *ex, unsigned status, error_code error, const char *text); /* gives it up */
 
 #endif

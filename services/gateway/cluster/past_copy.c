@@ -17,7 +17,7 @@ static void fail(exchange *ex, unsigned status, error_code error, rq_bytes why) 
         past_copy *copy = copy_of(ex);
         char text[FAILURE_TEXT_BYTES];
         (void) snprintf(text, sizeof text, "%s: %.*s", copy->nothing_done, (int) why.size, (const char *) why.data);
-        load_fail(ex, status, error, text);
+        load_give_up(ex, status, error, text);
 }
 
 static void on_chunk(exchange *export, rq_bytes chunk, bool is_last) {

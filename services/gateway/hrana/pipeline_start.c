@@ -95,7 +95,7 @@ static void look_back(exchange *ex) {
         if (r < 0)
                 hrana_refuse_busy(ex);
         else
-                call_start(ex, &c, on_known, ex);
+                session_call_start(ex, &c, on_known, ex);
 }
 
 static void on_asked(void *arg, const call_result *result) {
@@ -120,7 +120,7 @@ static void ask_for_commit(exchange *ex) {
         if (hrana_memory_name(&p->memory, &c) < 0)
                 hrana_refuse_busy(ex);
         else
-                call_start(ex, &c, on_asked, ex);
+                session_call_start(ex, &c, on_asked, ex);
 }
 
 static void find_earlier_writes(exchange *ex) {
@@ -147,7 +147,7 @@ static void fence(exchange *ex) {
         if (hrana_memory_fence(&pipeline_of(ex)->memory, &c) < 0)
                 hrana_refuse_busy(ex);
         else
-                call_start(ex, &c, on_fenced, ex);
+                session_call_start(ex, &c, on_fenced, ex);
 }
 
 /* Whether no other attempt can have written anything. */

@@ -218,7 +218,7 @@ static rq_err put_statement(hrana_run *run, uint32_t i) {
                 r = statement_put_parameter(statements, keeps_prefixes ? a->name : parameter_name_bare(a->name),
                                             &a->value);
         }
-        return r < 0 ? r : statement_end(statements, start);
+        return r < 0 ? r : statement_finish(statements, start);
 }
 
 static rq_err put(session_work *work) {

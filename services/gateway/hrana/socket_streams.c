@@ -356,7 +356,7 @@ static void queue(hrana_socket *s, const hrana_request *request, rq_arena **take
                 go_on(stream);
 }
 
-void socket_streams_take(hrana_socket *s, const hrana_message *message, rq_arena **take_arena) {
+void socket_streams_receive(hrana_socket *s, const hrana_message *message, rq_arena **take_arena) {
         const hrana_request *request = &message->request;
         if (message->problem[0] != '\0') {
                 hrana_socket_refuse(s, request, message->problem);
@@ -382,7 +382,7 @@ void socket_streams_permit(const hrana_socket *s) {
                 exchange_permit_as(RQ_LIST_ENTRY(node, socket_stream, node)->run.work.client, s->ex);
 }
 
-bool socket_streams_are_idle(const hrana_socket *s, bool with_transactions) {
+bool socket_streams_all_idle(const hrana_socket *s, bool with_transactions) {
         for (rq_list *node = s->streams.next; node != &s->streams; node = node->next) {
                 const socket_stream *stream = RQ_LIST_ENTRY(node, socket_stream, node);
                 if ((phase_is_active(stream->stream.session.phase) && !with_transactions) || stream->has_entries)
@@ -406,7 +406,7 @@ void socket_streams_go_on(hrana_socket *s) {
         }
 }
 
-void socket_streams_end(hrana_socket *s) {
+void socket_streams_finish(hrana_socket *s) {
         while (!rq_list_empty(&s->streams))
                 free_stream(RQ_LIST_ENTRY(s->streams.next, socket_stream, node));
 }

@@ -46,7 +46,7 @@ static void remove_kept(hrana_streams *streams, kept_stream *k, hrana_stream *re
         quota_release(&k->slot);
         quota_release(&k->texts);
         *ret_stream = k->stream;
-        holding_release(&k->holding);
+        holding_return(&k->holding);
         free(k);
 }
 
@@ -328,7 +328,7 @@ rq_err hrana_streams_keep(const exchange *client, hrana_stream *take_stream,
                 hrana_stream_end(take_stream);
                 return RQ_ENOMEM;
         }
-        holding_take(&k->holding, &of_stream, client);
+        holding_acquire(&k->holding, &of_stream, client);
         rq_list_append(&streams->kept, &k->kept);
         *take_stream = (hrana_stream) { .session = { .gw = gw } };
         look_through(streams, k->since_us);

@@ -195,7 +195,7 @@ static int begin_statement(json_body *b) {
 }
 
 static int end_statement(json_body *b) {
-        rq_err r = statement_end(b->out, b->statement_start);
+        rq_err r = statement_finish(b->out, b->statement_start);
         return r < 0 ? fail(b, r) : 1;
 }
 

@@ -14,7 +14,7 @@ enum {
  * where the run goes, is added by statements_copy(). */
 
 rq_err statement_begin(rq_buf *out, size_t *ret_start) { return wire_begin(out, ret_start); }
-rq_err statement_end(rq_buf *out, size_t start) { return wire_end(out, start); }
+rq_err statement_finish(rq_buf *out, size_t start) { return wire_end(out, start); }
 
 rq_err statement_put_sql(rq_buf *out, rq_bytes sql) {
         rq_err r = rq_buf_reserve(out, 1 + WIRE_VARINT_BYTES_MAX + sql.size);
@@ -83,7 +83,7 @@ rq_err statement_put(rq_buf *out, rq_bytes sql) {
         if (r >= 0)
                 r = statement_put_sql(out, sql);
         if (r >= 0)
-                r = statement_end(out, start);
+                r = statement_finish(out, start);
         return r;
 }
 

@@ -20,11 +20,11 @@ enum { STATEMENTS_BYTES_MAX = 64 * 1024 * 1024 };
         "fewer at a time, or use /db/load for bulk data"
 
 /* Call statement_begin(), then statement_put_sql(), then statement_put_parameter() for each
- * parameter in order, then statement_end() with what begin returned. Errors: RQ_ENOMEM. */
+ * parameter in order, then statement_finish() with what begin returned. Errors: RQ_ENOMEM. */
 rq_err statement_begin(rq_buf *out, size_t *ret_start);
 rq_err statement_put_sql(rq_buf *out, rq_bytes sql);
 rq_err statement_put_parameter(rq_buf *out, rq_bytes name, const value *v);
-rq_err statement_end(rq_buf *out, size_t start);
+rq_err statement_finish(rq_buf *out, size_t start);
 
 /* Does all of this for a statement without parameters. */
 rq_err statement_put(rq_buf *out, rq_bytes sql);

@@ -26,7 +26,7 @@ static void cut_unsent(gateway *gw, holding *h) {
 void api_on_sent(void *arg, void *note) {
         unsent_response *response = note;
         (void) arg;
-        holding_release(&response->holding);
+        holding_return(&response->holding);
         free(response);
 }
 
@@ -36,7 +36,7 @@ static unsent_response *hold_response(const exchange *ex, size_t size) {
         unsent_response *response = size >= HELD_BYTES_MIN && holding_can_end(ex) ? calloc(1, sizeof *response) : NULL;
         if (response != NULL) {
                 response->conn = ex->conn;
-                holding_take(&response->holding, &kind, ex);
+                holding_acquire(&response->holding, &kind, ex);
         }
         return response;
 }

@@ -1,7 +1,7 @@
 #include "request/holding.h"
 
-void holding_take(holding *h, const holding_kind *kind, const exchange *client) {
-        holding_release(h);
+void holding_acquire(holding *h, const holding_kind *kind, const exchange *client) {
+        holding_return(h);
         if (!holding_can_end(client))
                 return;
         *h = (holding) { .kind = kind, .database = client->params.database, .rights = client->rights,
@@ -11,7 +11,7 @@ void holding_take(holding *h, const holding_kind *kind, const exchange *client) 
         rq_list_append(&client->gw->holdings, &h->node);
 }
 
-void holding_release(holding *h) {
+void holding_return(holding *h) {
         if (h->kind == NULL)
                 return;
         rq_list_remove(&h->node);

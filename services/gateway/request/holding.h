@@ -27,8 +27,8 @@ static inline bool holding_can_end(const exchange *client) {
 }
 
 /* From now on it depends on this client's credential and database. */
-void holding_take(holding *h, const holding_kind *kind, const exchange *client);
-void holding_release(holding *h);
+void holding_acquire(holding *h, const holding_kind *kind, const exchange *client);
+void holding_return(holding *h);
 
 /* Whether its credential has been revoked, has expired, or has lost all privileges in the database. */
 bool holding_has_lost_user(const gateway *gw, holding *h, uint64_t now_us);

@@ -58,7 +58,7 @@ static void finish(exchange *ex, const call_result *result) {
                 writers_note_step(ex, result->status == 200 ? &result->fields : NULL);
         if (!result->ended && own.kind != CALL_ROLLBACK &&
             (own.was_idle || (own.kind == CALL_BEGIN && result->status == 200)))
-                idle_transactions_add(ex, transaction);
+                idle_transactions_watch(ex, transaction);
         exchange *client = own.client_id != 0 ? exchange_find(&ex->gw->exchanges, own.client_id) : NULL;
         if (client != NULL && exchange_waits_for(client, &for_call)) {
                 exchange_end_wait(client);
@@ -386,7 +386,7 @@ static void send_within_budget(exchange *ex, response_share *share, rq_bytes sta
         }
 }
 
-void call_start(exchange *client, const call *c, call_done *done, void *arg) {
+void session_call_start(exchange *client, const call *c, call_done *done, void *arg) {
         exchange *ex = exchange_open_internal(client->gw, exchange_timeout_us(client));
         if (ex == NULL || prepare(ex, client, c) < 0) {
                 if (ex != NULL)
@@ -397,7 +397,7 @@ void call_start(exchange *client, const call *c, call_done *done, void *arg) {
         }
         *(caller *) exchange_own(ex) = (caller) {
                 .client_id = client->id, .done = done, .arg = arg, .kind = c->kind,
-                .was_idle = c->kind > CALL_BEGIN && idle_transactions_remove(ex->gw, ex->params.database,
+                .was_idle = c->kind > CALL_BEGIN && idle_transactions_unwatch(ex->gw, ex->params.database,
                                                                              &c->transaction),
         };
         client->op->call = ex;
@@ -417,7 +417,7 @@ exchange *call_of(const exchange *client) {
         return is_its_call ? ex : NULL;
 }
 
-bool call_cancel(const exchange *client, bool steps) {
+bool session_call_cancel(const exchange *client, bool steps) {
         exchange *ex = call_of(client);
         if (ex == NULL)
                 return false;
@@ -449,7 +449,7 @@ bool call_end(const exchange *client, const failure_answer *why) {
 
 void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
         exchange *ex = exchange_open_internal(gw, LINK_WAIT_MS * 1000);
-        (void) idle_transactions_remove(gw, database, transaction);
+        (void) idle_transactions_unwatch(gw, database, transaction);
         if (ex == NULL) { /* the store's idle timeout ends it */
                 writers_end(gw, database, transaction, WRITER_ROLLED_BACK);
                 return;

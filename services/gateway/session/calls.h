@@ -64,11 +64,11 @@ typedef void call_done(void *arg, const call_result *result);
 
 /* done is called once, at once or later, unless the client's exchange ends first. Parameters (level, timeout,
  * db_timeout) are the client's. */
-void call_start(exchange *client, const call *c, call_done *done, void *arg);
+void session_call_start(exchange *client, const call *c, call_done *done, void *arg);
 
 /* The client's exchange is about to end. A read is cancelled. With `steps` so are CALL_BEGIN and CALL_RUN, and their
  * transaction is rolled back. false: the call continues, as does whatever may be in the log. */
-bool call_cancel(const exchange *client, bool steps);
+bool session_call_cancel(const exchange *client, bool steps);
 
 /* Fails the call with this response, and rolls back its transaction. false: it may be in the log already. */
 bool call_end(const exchange *client, const failure_answer *why);

@@ -27,7 +27,7 @@ static idle_transaction *oldest(const idle_transactions *all) {
 }
 
 static void forget(idle_transactions *all, idle_transaction *t) {
-        holding_release(&t->holding);
+        holding_return(&t->holding);
         rq_list_remove(&t->node);
         free(rq_table_remove(&all->by_id, key_of(&t->id)));
 }
@@ -59,7 +59,7 @@ static void end(gateway *gw, holding *h) {
         gw->idle_transactions->roll_back(gw, database, &id);
 }
 
-void idle_transactions_add(const exchange *step, const rq_uuid *id) {
+void idle_transactions_watch(const exchange *step, const rq_uuid *id) {
         static const holding_kind kind = { .end = end };
         idle_transactions *all = step->gw->idle_transactions;
         if (!holding_can_end(step) || rq_table_get(&all->by_id, key_of(id)) != NULL)
@@ -75,10 +75,10 @@ void idle_transactions_add(const exchange *step, const rq_uuid *id) {
         }
         *t = (idle_transaction) { .id = *id, .database = step->params.database, .since_us = now_us };
         rq_list_append(&all->by_age, &t->node);
-        holding_take(&t->holding, &kind, step);
+        holding_acquire(&t->holding, &kind, step);
 }
 
-bool idle_transactions_remove(gateway *gw, uint64_t database, const rq_uuid *id) {
+bool idle_transactions_unwatch(gateway *gw, uint64_t database, const rq_uuid *id) {
         idle_transactions *all = gw->idle_transactions;
         idle_transaction *t = all != NULL && all->by_id.count > 0 ? rq_table_get(&all->by_id, key_of(id)) : NULL;
         if (t == NULL || t->database != database || !rq_uuid_equal(&t->id, id))

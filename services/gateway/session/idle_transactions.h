@@ -12,8 +12,8 @@ idle_transactions *idle_transactions_new(idle_transaction_end *roll_back); /* NU
 idle_transactions *idle_transactions_free(idle_transactions *all);         /* accepts NULL, returns it */
 
 /* The step has left the transaction open. Without memory, only the store's timeouts end it. */
-void idle_transactions_add(const exchange *step, const rq_uuid *id);
+void idle_transactions_watch(const exchange *step, const rq_uuid *id);
 /* Returns whether it was there. */
-bool idle_transactions_remove(gateway *gw, uint64_t database, const rq_uuid *id);
+bool idle_transactions_unwatch(gateway *gw, uint64_t database, const rq_uuid *id);
 
 #endif

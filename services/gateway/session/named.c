@@ -93,7 +93,7 @@ void named_end(gateway *gw, named_session *n) {
         const session_work *work = n->holder != NULL && !gw->stopping ? n->holder->work : NULL;
         if (work != NULL && work->waiting && call_is_step(work->kind)) /* first: its request may release the lock */
                 (void) call_end(work->client, &ended);
-        holding_release(&n->holding);
+        holding_return(&n->holding);
         (void) rq_table_remove(&gw->named->by_name, place_of(&n->name));
         rq_list_remove(&n->node);
         quota_release(&n->slot);
@@ -191,7 +191,7 @@ bool named_new(const exchange *ex, char ret_name[static NAMED_BYTES + 1]) {
                 return false;
         }
         note_use(n);
-        holding_take(&n->holding, &of_session, ex);
+        holding_acquire(&n->holding, &of_session, ex);
         rq_hex_write(n->name.bytes, RQ_UUID_BYTES, ret_name);
         return true;
 }
@@ -306,7 +306,7 @@ static void advance(named_session *n) {
 void named_acquire(named_session *n, named_lock *lock, session_work *work, named_need need, named_granted *granted) {
         const bool waits = !may_run(n, need);
         if (!n->ended)
-                holding_take(&n->holding, &of_session, work->client);
+                holding_acquire(&n->holding, &of_session, work->client);
         if (waits && n->waiting_count >= NAMED_WAITING_MAX && need != NAMED_CONTINUES) {
                 granted(work, &(named_refusal) { 503, ERROR_OVERLOADED,
                                                  "100 requests wait for this session: nothing was done, try again" });

@@ -334,7 +334,7 @@ static void send_call(session_work *w, call *c) {
                 http_conn_detect_close(w->client->conn);
         const bool was_in_call_start = w->in_call_start;
         w->waiting = w->in_call_start = true;
-        call_start(w->client, c, on_call_done, w);
+        session_call_start(w->client, c, on_call_done, w);
         w->in_call_start = was_in_call_start;
 }
 
@@ -494,7 +494,7 @@ static void turn_keys_off(session_work *w) {
         const bool was_in_call_start = w->in_call_start;
         w->kind = CALL_REQUEST;
         w->waiting = w->in_call_start = true;
-        call_start(w->client, &c, on_keys_known, w);
+        session_call_start(w->client, &c, on_keys_known, w);
         w->in_call_start = was_in_call_start;
 }
 
@@ -667,7 +667,7 @@ void session_work_done(session_work *w) {
                 session_scan_done(w);
                 abandon_scan(w->session);
         } else if (RQ_TAKE(w->waiting, false)) {
-                if (!call_cancel(w->client, !w->session->gw->stopping) && !call_is_step(w->kind))
+                if (!session_call_cancel(w->client, !w->session->gw->stopping) && !call_is_step(w->kind))
                         session_lose_counters(w->session);
                 (void) session_fire(w->session, ON_ABANDON);
         }

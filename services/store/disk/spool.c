@@ -59,7 +59,7 @@ rq_err spool_settle(spool *s) {
         return s->tail.size > SPOOL_MEMORY_BYTES_MAX ? r : RQ_OK;
 }
 
-rq_err spool_take(spool *s, rq_buf *ret_records) {
+rq_err spool_take_records(spool *s, rq_buf *ret_records) {
         RQ_CLEANUP(rq_buf_done) rq_buf block = {0};
         uint8_t head[HEAD_BYTES];
         size_t got;

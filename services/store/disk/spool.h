@@ -25,6 +25,6 @@ rq_err spool_settle(spool *s);
 
 bool spool_is_empty(const spool *s);
 /* Moves the oldest block of records into an empty buffer. Errors: RQ_EIO, RQ_ECORRUPT, RQ_ENOMEM. */
-rq_err spool_take(spool *s, rq_buf *ret_records);
+rq_err spool_take_records(spool *s, rq_buf *ret_records);
 
 #endif

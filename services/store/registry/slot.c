@@ -305,7 +305,7 @@ static void tend_spool(slot *s) {
         rq_err e = spool_settle(s->spool);
         if (e >= 0 && s->phase == SLOT_RUNNING && s->pending.size == 0 &&
             registry_queued_bytes(s->registry, s->entry.number) < UNSPOOLED_BYTES)
-                e = spool_take(s->spool, &s->pending);
+                e = spool_take_records(s->spool, &s->pending);
         if (e < 0)
                 (void) rq_log_error(e, "Cannot keep the writes that reach the database \"%s\" during its repair",
                                     s->entry.name);

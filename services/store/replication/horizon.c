@@ -242,7 +242,7 @@ static uint64_t visible_bound(const store *s, uint64_t number) {
         return registry_visible_index(s->registry, number);
 }
 
-rq_err horizon_on_visible(horizon *h, const ipc_frame *frame) {
+rq_err horizon_take_visible(horizon *h, const ipc_frame *frame) {
         Rq__Horizon *body = rq__horizon__unpack(NULL, frame->body.size, frame->body.data);
         if (body == NULL)
                 return RQ_EPROTO;

@@ -20,6 +20,6 @@ bool horizon_catches_up(const horizon *h);
 
 /* Frames of consensus: the response to HORIZON, and VISIBLE. Errors: RQ_EPROTO. */
 rq_err horizon_on_response(horizon *h, const ipc_frame *frame);
-rq_err horizon_on_visible(horizon *h, const ipc_frame *frame);
+rq_err horizon_take_visible(horizon *h, const ipc_frame *frame);
 
 #endif

@@ -136,7 +136,7 @@ size_t outcomes_take_marks(store *s, database_mark ret_marks[static APPLIED_MARK
         return count;
 }
 
-bool outcomes_find(const store *s, outcome_mark own, uint64_t *ret_database, bool *ret_is_content) {
+bool outcomes_lookup(const store *s, outcome_mark own, uint64_t *ret_database, bool *ret_is_content) {
         const mark_row *row = mark_table_search(&s->marks.table, own);
         *ret_is_content = false;
         *ret_database = row != NULL ? row->database : DEFAULT_DATABASE;

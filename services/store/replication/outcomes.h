@@ -23,7 +23,7 @@ size_t outcomes_take_marks(store *s, database_mark ret_marks[static APPLIED_MARK
 void store_digested(store *s, digest_result *result);
 
 /* Whether this store has reported that mark, and of which database. *ret_is_content: as a digest. */
-bool outcomes_find(const store *s, outcome_mark own, uint64_t *ret_database, bool *ret_is_content);
+bool outcomes_lookup(const store *s, outcome_mark own, uint64_t *ret_database, bool *ret_is_content);
 /* Withdraws the marks of a refuted or replaced database, and all digests. */
 void outcomes_withdraw(store *s, uint64_t number);
 

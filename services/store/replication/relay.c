@@ -85,7 +85,7 @@ rq_err relay_on_frame(store *s, const ipc_frame *frame) {
         return RQ_OK;
 }
 
-rq_err relay_init(store *s) {
+rq_err relay_setup(store *s) {
         const repairs_options options = {
                 .loop = rq_service_loop(s->service), .router = s->router, .send = send_to_peer, .objection = objection,
                 .replaces_one = replaces_one, .on_change = on_change, .on_replaced = on_replaced, .arg = s,

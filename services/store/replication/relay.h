@@ -5,7 +5,7 @@
 #include "state/store.h"
 
 /* Makes s->repairs. Errors: those of repairs_new(). */
-rq_err relay_init(store *s);
+rq_err relay_setup(store *s);
 
 /* Whether a damaged database is repaired by itself, and not by a snapshot of all. */
 bool relay_replaces_one(const store *s);

@@ -57,7 +57,7 @@ void store_set_aside(store *s, uint64_t index, uint64_t own_hash, uint64_t major
         bool content;
         if (s->out) /* that is known, and the database stays as it is */
                 return;
-        const bool own = outcomes_find(s, (outcome_mark) { index, own_hash }, &number, &content);
+        const bool own = outcomes_lookup(s, (outcome_mark) { index, own_hash }, &number, &content);
         if (s->stopping || s->replacing || !own || own_hash == majority_hash) {
                 rq_log_warning("The outcome at index %llu that a majority is said to differ from isn't this "
                                "database's: it stays",

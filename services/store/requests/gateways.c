@@ -8,10 +8,10 @@ void gateways_done(gateways *g) {
         if (g->all.next == NULL)
                 return;
         while (!rq_list_empty(&g->all))
-                gateways_remove(RQ_LIST_ENTRY(g->all.next, gateway, node));
+                gateway_links_remove(RQ_LIST_ENTRY(g->all.next, gateway, node));
 }
 
-rq_err gateways_add(gateways *g, ipc_link *link, gateway **ret_gateway) {
+rq_err gateway_links_add(gateways *g, ipc_link *link, gateway **ret_gateway) {
         gateway *gw = calloc(1, sizeof *gw);
         if (gw == NULL)
                 return RQ_ENOMEM;
@@ -23,7 +23,7 @@ rq_err gateways_add(gateways *g, ipc_link *link, gateway **ret_gateway) {
         return RQ_OK;
 }
 
-void gateways_remove(gateway *gw) {
+void gateway_links_remove(gateway *gw) {
         rq_list_remove(&gw->node);
         if (gw->link != NULL)
                 ipc_link_set_data(gw->link, NULL);
@@ -31,7 +31,7 @@ void gateways_remove(gateway *gw) {
         free(gw);
 }
 
-gateway *gateways_find(const gateways *g, const rq_uuid *incarnation) {
+gateway *gateway_links_find(const gateways *g, const rq_uuid *incarnation) {
         for (rq_list *at = g->all.next; at != &g->all; at = at->next) {
                 gateway *gw = RQ_LIST_ENTRY(at, gateway, node);
                 if (rq_uuid_equal(&gw->incarnation, incarnation) && ipc_link_is_up(gw->link))

@@ -28,12 +28,12 @@ void gateways_init(gateways *g);
 void gateways_done(gateways *g);
 
 /* Errors: RQ_ENOMEM. */
-rq_err gateways_add(gateways *g, ipc_link *link, gateway **ret_gateway);
+rq_err gateway_links_add(gateways *g, ipc_link *link, gateway **ret_gateway);
 /* The caller has taken the gateway's requests out before. */
-void gateways_remove(gateway *gw);
+void gateway_links_remove(gateway *gw);
 
 /* NULL: not connected. */
-gateway *gateways_find(const gateways *g, const rq_uuid *incarnation);
+gateway *gateway_links_find(const gateways *g, const rq_uuid *incarnation);
 gateway *gateways_of_link(const ipc_link *link);
 
 /* Errors: RQ_EEXIST (the gateway waits for this id already), RQ_ENOMEM. */

@@ -182,7 +182,7 @@ static void send_now(results *r, gateway *gw, uint64_t owner, uint64_t request_i
 /* The outcome is unknown: without another node, the write is applied only if the database is salvaged. */
 static void say_stalled(results *r, const apply_output *out) {
         for (const apply_result *result = out->results; result < out->results + out->count; result++) {
-                gateway *gw = gateways_find(r->gateways, &result->gateway);
+                gateway *gw = gateway_links_find(r->gateways, &result->gateway);
                 if (gw == NULL)
                         continue;
                 r->stats.refused++;
@@ -200,7 +200,7 @@ void results_deliver(results *r, uint64_t owner, apply_output *out) {
                 apply_result *result = &out->results[i];
                 int fd = RQ_TAKE(result->spill_fd, -1);
                 rq_bytes json = fd != -1 ? (rq_bytes) {0} : rq_bytes_of(out->json.data + result->offset, result->size);
-                gateway *gw = gateways_find(r->gateways, &result->gateway);
+                gateway *gw = gateway_links_find(r->gateways, &result->gateway);
                 if (gw != NULL)
                         send_now(r, gw, owner, result->request_id, result->index, &result->status, json, fd,
                                  result->size);

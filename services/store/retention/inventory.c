@@ -15,7 +15,7 @@
 
 enum { SCANS_PER_TICK = 64, SCHEMAS_US = 10 * 1000 };
 
-void inventory_done(inventory *v) {
+void inventory_release(inventory *v) {
         rq_buf_done(&v->items);
         rq_buf_done(&v->scratch);
 }

@@ -26,7 +26,7 @@ typedef struct inventory {
         size_t position; /* of the item that a tick looked at last */
 } inventory;
 
-void inventory_done(inventory *v);
+void inventory_release(inventory *v);
 
 /* Follows the catalog, and measures the running databases. Without memory, the list of databases stays as it is.
  * with_keys: it also reads changed schemas, for a few milliseconds. The next such call continues. */

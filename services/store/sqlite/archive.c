@@ -214,7 +214,7 @@ static rq_err read_tar(reader *r, rq_bytes archive) {
         return err;
 }
 
-rq_err archive_read(rq_bytes archive, rq_err (*on_library)(void *arg, const char *name, int take_fd), void *arg,
+rq_err archive_each_library(rq_bytes archive, rq_err (*on_library)(void *arg, const char *name, int take_fd), void *arg,
                     const char **ret_why) {
         reader r = { .on_library = on_library, .arg = arg, .why = "" };
         rq_err err = archive.size > ARCHIVE_BYTES_MAX ? wrong(&r, RQ_ETOOBIG, "larger than 256 MiB")

@@ -20,7 +20,7 @@ bool archive_is_one(rq_bytes head);
 /* Calls on_library for each library. name has no folders; take_fd is on_library's. If on_library
  * returns an error, the reading ends. *ret_why: a constant sentence. Errors: RQ_ECORRUPT (why),
  * RQ_ETOOBIG (why), RQ_ENOMEM, what the kernel says, on_library's. */
-rq_err archive_read(rq_bytes archive, rq_err (*on_library)(void *arg, const char *name, int take_fd), void *arg,
+rq_err archive_each_library(rq_bytes archive, rq_err (*on_library)(void *arg, const char *name, int take_fd), void *arg,
                     const char **ret_why);
 
 #endif

@@ -127,7 +127,7 @@ static rq_err add_archive(extensions *e, const char *path, size_t size, bool *re
                 return complain(problem, path, "larger than 256 MiB");
         rq_err r = read_all(fd, size, &archive);
         if (r >= 0)
-                r = archive_read(rq_buf_bytes(&archive), add_unpacked, &u, &why);
+                r = archive_each_library(rq_buf_bytes(&archive), add_unpacked, &u, &why);
         if (r == RQ_ECONFIG || r == RQ_ENOMEM)
                 return r; /* the problem was reported, except for RQ_ENOMEM */
         if (r < 0)

@@ -174,7 +174,7 @@ static rq_err restore(int dir_fd, rq_buf *problem) {
 
 /* --- commands ------------------------------------------------------------------------------- */
 
-int restored_main(int argc, char **argv) {
+int restored_store_main(int argc, char **argv) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         RQ_CLEANUP(rq_closep) int dir_fd = -1;
         rq_log_open("rqd restore", RQ_LOG_PLAIN, LOG_INFO);

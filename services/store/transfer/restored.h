@@ -4,7 +4,7 @@
 #define RQ_STORE_RESTORED_H
 
 /* Returns the exit code. */
-int restored_main(int argc, char **argv);
+int restored_store_main(int argc, char **argv);
 
 /* "rq-store settings FOLDER": prints, in the format of -config, the flags that a store needs to open that directory.
  * Returns the exit code. */

@@ -219,7 +219,7 @@ static int by_name(const void *a, const void *b) {
         return sqlite3_stricmp(((const catalog_table *) a)->name, ((const catalog_table *) b)->name);
 }
 
-int catalog_read(sqlite3 *db, catalog *ret_catalog) {
+int undo_catalog_read(sqlite3 *db, catalog *ret_catalog) {
         catalog *c = ret_catalog;
         reader r = { .db = db, .catalog = c };
         *c = (catalog) {0};

@@ -55,7 +55,7 @@ typedef struct catalog {
 } catalog;
 
 /* Returns SQLite's code. Call catalog_clear() after a failure, too. */
-int catalog_read(sqlite3 *db, catalog *ret_catalog);
+int undo_catalog_read(sqlite3 *db, catalog *ret_catalog);
 void catalog_clear(catalog *c);
 
 /* Names are compared without regard to ASCII case. Not found: NULL, -1. */

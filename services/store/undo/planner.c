@@ -357,7 +357,7 @@ static void end_survey(planner *p) {
         p->has_migrations = p->at.statements > 0;
         note(p, files_open_snapshot(p->request.files, &db));
         if (db != NULL)
-                note(p, connection_error(catalog_read(db, &all->now)));
+                note(p, connection_error(undo_catalog_read(db, &all->now)));
         (void) sqlite3_close(db);
         all->subjects = calloc((size_t) all->now.table_count + 1, sizeof *all->subjects);
         note(p, all->subjects == NULL ? RQ_ENOMEM : is_well(p) ? lineage_resolve(p->lineage, &all->now, p->filter) : 0);

@@ -294,7 +294,7 @@ static void check_is_current(run *r, uint64_t last_write) {
 }
 
 static void read_catalog(patch *p) {
-        patch_check_sqlite(p, catalog_read(p->db, &p->catalog));
+        patch_check_sqlite(p, undo_catalog_read(p->db, &p->catalog));
         p->subjects = calloc((size_t) p->catalog.table_count + 1, sizeof *p->subjects);
         p->written = calloc(WRITTEN_BITS / 8, 1);
         patch_check(p, p->subjects != NULL && p->written != NULL ? RQ_OK : RQ_ENOMEM);

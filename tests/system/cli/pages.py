@@ -51,7 +51,7 @@ def check_short_help(t, build):
     shown = subprocess.run([rqd, "--help"], capture_output=True, text=True, check=False).stdout
     helped = set(re.findall(r"^  --?([a-z][a-z-]*)", shown, re.M))
     t.check({"join", "http-addr", "fk", "help-all"} <= helped and len(helped) < 30 and "ignored" not in shown, "the common flags: %s" % sorted(helped))
-    for command in ("doctor", "backup-now", "restore", "verify-backup", "recover", "accept-damage"):
+    for command in ("doctor", "backup-now", "restore", "verify-backup", "recover", "accept-damage", "links"):
         done = subprocess.run([rqd, command, "--help"], capture_output=True, text=True, check=False)
         t.check("\n  rqd %s " % command in shown, "rqd --help lists %s" % command)
         t.check(done.returncode == 0 and done.stdout.startswith("Usage: rqd " + command) and max(map(len, done.stdout.splitlines())) <= 80, "rqd %s --help: %s" % (command, done))
@@ -179,7 +179,7 @@ def check_bash(t, build, folder):
         (["rqd", "-run-dir", ""], {"data"}),
         (["rqd", "-fk", "d"], {"data"}),                # a boolean doesn't take the next word
         (["rqd", "-http-addr", ""], set()),             # nothing to offer
-        (["rqd", ""], {"accept-damage", "backup-now", "data", "doctor", "help", "recover", "restore", "verify-backup", "version"}),
+        (["rqd", ""], {"accept-damage", "backup-now", "data", "doctor", "help", "links", "recover", "restore", "verify-backup", "version"}),
         (["rq-store", ""], {"data"}),
         (["rq-store", "-http"], set()),                 # not one of its flags
         (["rq-gateway", "-http-id"], {"-http-idle-timeout"}),

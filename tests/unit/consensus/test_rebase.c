@@ -186,8 +186,8 @@ static void test_base_file(void **state) {
         rq_buf bytes = {0};
         base_file in = sample(true), out;
         (void) state;
-        assert_int_equal(base_file_encode(&in, &bytes), RQ_OK);
-        assert_int_equal(base_file_decode(rq_buf_bytes(&bytes), &out), RQ_OK);
+        assert_int_equal(log_base_encode(&in, &bytes), RQ_OK);
+        assert_int_equal(log_base_decode(rq_buf_bytes(&bytes), &out), RQ_OK);
         assert_true(out.decided);
         assert_int_equal(out.index, 500);
         assert_int_equal(out.configuration_index, 30);
@@ -195,10 +195,10 @@ static void test_base_file(void **state) {
         base_file_done(&out);
         check_golden("base.v1", &bytes);
         for (size_t size = 0; size < bytes.size; size++)
-                assert_int_equal(base_file_decode(rq_bytes_of(bytes.data, size), &out), RQ_ECORRUPT);
+                assert_int_equal(log_base_decode(rq_bytes_of(bytes.data, size), &out), RQ_ECORRUPT);
         for (size_t i = 0; i < bytes.size; i++) {
                 bytes.data[i] ^= 0x40;
-                assert_int_equal(base_file_decode(rq_buf_bytes(&bytes), &out), RQ_ECORRUPT);
+                assert_int_equal(log_base_decode(rq_buf_bytes(&bytes), &out), RQ_ECORRUPT);
                 bytes.data[i] ^= 0x40;
         }
         base_file_done(&in);

@@ -11,6 +11,7 @@
 
 #include "gzip/gzip.h"
 #include "load/load_source.h"
+#include "load/text_decoder.h"
 
 static const char text[] =
         "CREATE TABLE t(name);\r\nINSERT INTO t VALUES('Zo\xc3\xab, 5 \xe2\x82\xac \xf0\x9f\x98\x80');\n";
@@ -120,6 +121,43 @@ static void test_encodings(void **state) {
         load_source *source = NULL;
         assert_int_equal(load_source_new(rq_bytes_text("klingon"), &source), RQ_EINVAL);
         assert_int_equal(load_source_new(rq_bytes_text("UTF-8//IGNORE"), &source), RQ_EINVAL);
+}
+
+/* names: a built-in encoding, and an alias of it that goes to iconv. */
+static void agrees_with_iconv(const char *const names[2], rq_bytes input, bool last) {
+        rq_buf out[2] = {0};
+        rq_bytes in[2] = { input, input };
+        rq_err results[2];
+        for (size_t i = 0; i < 2; i++) {
+                char problem[TEXT_DECODER_PROBLEM_BYTES];
+                text_decoder *d;
+                assert_int_equal(text_decoder_new(rq_bytes_text(names[i]), &d), RQ_OK);
+                results[i] = text_decoder_run(d, &in[i], last, &out[i], 16, problem);
+                (void) text_decoder_free(d);
+        }
+        assert_int_equal(results[0], results[1]);
+        assert_int_equal(in[0].size, in[1].size);
+        assert_int_equal(out[0].size, out[1].size);
+        assert_memory_equal(out[0].data, out[1].data, out[0].size);
+        rq_buf_done(&out[0]);
+        rq_buf_done(&out[1]);
+}
+
+static void test_built_in_encodings(void **state) {
+        static const char *const names[][2] = {
+                { "latin1", "MS-ANSI" }, { "UTF-16LE", "UTF16LE" }, { "UTF-16BE", "UTF16BE" }, { "UTF-16", "UTF16LE" },
+        };
+        static const uint8_t edges[] = { 0x00, 0x07, 0x08, 0xD7, 0xD8, 0xDB, 0xDC, 0xDF, 0xE0, 0xFF };
+        (void) state;
+        for (unsigned byte = 0; byte <= UINT8_MAX; byte++)
+                agrees_with_iconv(names[0], rq_bytes_of(&(uint8_t) { (uint8_t) byte }, 1), true);
+        for (unsigned n = 0; n < 10000; n++) {
+                const uint8_t bytes[] = { edges[n % 10], edges[n / 10 % 10], edges[n / 100 % 10], edges[n / 1000] };
+                for (size_t i = 1; i < 4; i++) {
+                        agrees_with_iconv(names[i], rq_bytes_of(bytes, 4), true);
+                        agrees_with_iconv(names[i], rq_bytes_of(bytes, 1 + n % 3), false);
+                }
+        }
 }
 
 static void test_wrong_encodings(void **state) {
@@ -243,6 +281,7 @@ static void test_text_with_marks(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_encodings), cmocka_unit_test(test_wrong_encodings),
+                cmocka_unit_test(test_built_in_encodings),
                 cmocka_unit_test(test_packed), cmocka_unit_test(test_foreign_files),
                 cmocka_unit_test(test_text_with_marks), cmocka_unit_test(test_a_database_without_its_log),
         };

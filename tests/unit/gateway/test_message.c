@@ -107,7 +107,7 @@ static rq_buf statements(void) {
         assert_int_equal(statement_put_parameter(&run, (rq_bytes) { 0 },
                                                  &(value) { .kind = VALUE_TEXT, .bytes = rq_bytes_of(large, 70000) }),
                          RQ_OK);
-        assert_int_equal(statement_end(&run, start), RQ_OK);
+        assert_int_equal(statement_finish(&run, start), RQ_OK);
         assert_int_equal(statement_put(&run, rq_bytes_text("SELECT 1")), RQ_OK);
         assert_int_equal(statement_put(&run, rq_bytes_text("")), RQ_OK);
         free(large);

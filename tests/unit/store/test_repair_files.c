@@ -76,7 +76,7 @@ static void append_counted(spool *s, uint64_t *next, size_t count) {
 static void take_counted(spool *s, uint64_t *next) {
         RQ_CLEANUP(rq_buf_done) rq_buf block = {0};
         bool is_in_order = true;
-        assert_int_equal(spool_take(s, &block), RQ_OK);
+        assert_int_equal(spool_take_records(s, &block), RQ_OK);
         for (size_t at = 0; at < block.size; at += sizeof *next, ++*next)
                 is_in_order &= memcmp(block.data + at, next, sizeof *next) == 0;
         assert_true(is_in_order);
