@@ -6,7 +6,6 @@ if(RQ_PACKAGE_VERSION)
 else()
   set(package_version ${PROJECT_VERSION})
 endif()
-set(RQ_READERS_SINCE 0.7.0 CACHE STRING "Oldest version that reads what this one writes to disk and says between nodes")
 
 install(TARGETS rq-consensus rq-store rq-gateway rq-backup rq-discovery rq-cdc rqd rqd-doctor RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS rqctl rqsql RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -1,6 +1,7 @@
 # Units: the node of a host (rq.target) and instances beside it (rq@NAME.target) from the same texts.
 set(unit_dir lib/systemd/system)
 set(RQ_SBIN ${CMAKE_INSTALL_FULL_SBINDIR})
+include(Setup.cmake)
 
 function(rq_units)
   set(RQ_ARGUMENTS "-config ${RQ_CONF} -run-dir ${RQ_RUN_DIR} ${RQ_STATE_DIR}")
@@ -9,7 +10,7 @@ function(rq_units)
   foreach(unit rq.target rq-store.service rq-consensus.service rq-gateway.service rq-gateway.socket rq-port-closed.target rq-backup.service rq-discovery.service rq-cdc.service)
     string(REPLACE "." "${at}." name ${unit})
     configure_file(${unit}.in ${CMAKE_CURRENT_BINARY_DIR}/${name} @ONLY)
-    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name} DESTINATION ${unit_dir})
+    rq_install(FILES ${unit_dir} ${CMAKE_CURRENT_BINARY_DIR}/${name})
   endforeach()
 endfunction()
 
@@ -37,12 +38,13 @@ set(RQ_AFTER_RUN_DIR "RequiresMountsFor=/var/lib/rq-%i\nRequires=rq-run-dir@%i.s
 set(RQ_LISTEN "# No TCP port unless one is named here; the default one belongs to the node without a name.")
 rq_units()
 
-install(FILES rq.slice rq-mirror@.service rq-run-dir@.service rq-credentials@.service rq-credentials-changed@.service rq-credentials@.path DESTINATION ${unit_dir})
-install(PROGRAMS give-credentials has-database restart-services wait-before-restart DESTINATION lib/rq)
-install(PROGRAMS rq-generator DESTINATION lib/systemd/system-generators)
-install(FILES 80-rq.preset DESTINATION lib/systemd/system-preset)
-install(FILES rq.sysusers DESTINATION lib/sysusers.d RENAME rq.conf)
-install(FILES rq.tmpfiles DESTINATION lib/tmpfiles.d RENAME rq.conf)
+rq_install(FILES ${unit_dir} rq.slice rq-mirror@.service rq-run-dir@.service rq-credentials@.service rq-credentials-changed@.service rq-credentials@.path)
+rq_install(PROGRAMS lib/rq give-credentials has-database restart-services wait-before-restart)
+rq_install(PROGRAMS lib/systemd/system-generators rq-generator)
+rq_install(FILES lib/systemd/system-preset 80-rq.preset)
+rq_install(FILES lib/systemd/catalog rq.catalog)
+rq_install(FILES lib/sysusers.d rq.sysusers RENAME rq.conf)
+rq_install(FILES lib/tmpfiles.d rq.tmpfiles RENAME rq.conf)
 # Only what is installed into /usr has its settings in /etc: another prefix keeps all below itself. A node's own
 # configuration is never replaced.
 install(CODE "set(source \"${CMAKE_CURRENT_SOURCE_DIR}\")")
@@ -58,6 +60,13 @@ install(CODE [[
     file(INSTALL DESTINATION "${etc}/rq" TYPE FILE FILES "${source}/rq.conf")
   endif()
 ]])
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/rq.catalog)
-  install(FILES rq.catalog DESTINATION lib/systemd/catalog)
-endif()
+
+foreach(service store consensus gateway backup discovery cdc)
+  setup_add(server 0755 needrestart /etc/needrestart/restart.d/rq-${service}.service)
+endforeach()
+setup_add(server 0644 rq.conf /etc/rq/rq.conf)
+# packaging/proxy/Install.cmake puts these into their own package.
+setup_add(proxy 0644 rq-proxy@.service /usr/local/${unit_dir}/rq-proxy@.service)
+setup_add(proxy 0644 rq-proxy@.socket /usr/local/${unit_dir}/rq-proxy@.socket)
+setup_add(proxy 0644 rq-proxy.sysusers /usr/local/lib/sysusers.d/rq-proxy.conf)
+setup_write()

@@ -384,12 +384,12 @@ def formats_are_announced():
     check(all(number(a[0]) < number(b[0]) for a, b in itertools.pairwise(lines)), f"{FORMATS}: versions must rise")
     last, recorded = lines[-1]
     own = re.search(r"set\(RQ_VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
-    since = re.search(r"set\(RQ_READERS_SINCE (\S+)", (ROOT / "packaging/Packages.cmake").read_text()).group(1)
+    since = re.search(r"set\(RQ_READERS_SINCE (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
     remedy = f"replace its last line by \"{own} {digest}\"" if last == own else f"add a line \"{own} {digest}\" and set RQ_READERS_SINCE to {own}"
     check(recorded == digest, f"{FORMATS}: the samples of formats on disk (tests/golden) are others than recorded, so versions before {own} "
                               f"may not read what this one writes: {remedy}")
-    check(since == last, f"packaging/Packages.cmake: RQ_READERS_SINCE is {since}, but {FORMATS} says that the formats are read since {last}")
-    check(number(since) <= number(own), f"packaging/Packages.cmake: RQ_READERS_SINCE {since} is newer than this version, {own}")
+    check(since == last, f"CMakeLists.txt: RQ_READERS_SINCE is {since}, but {FORMATS} says that the formats are read since {last}")
+    check(number(since) <= number(own), f"CMakeLists.txt: RQ_READERS_SINCE {since} is newer than this version, {own}")
 
 
 @functools.cache

@@ -137,7 +137,7 @@ def follow_the_guide(operator, nodes, package, tally):
 
 @contextlib.contextmanager
 def network(tree, work, package):
-    """Yields the operator's machine and those of three nodes, not yet booted."""
+    """Yields the operator's machine and those of three nodes, not yet booted. Each has the package's directory as /packages."""
     prefix, image, storage = f"rqg{os.getpid()}", os.path.join(work, "image"), os.path.join(work, "storage")
     make_image(tree, image)
     os.mkdir(storage)

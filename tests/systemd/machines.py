@@ -40,10 +40,10 @@ class Failure(Exception):
 class NetClient(Client):
     """A client inside a network namespace; address is (host, port) or the path of a socket."""
 
-    def __init__(self, network, address, timeout=30.0):
+    def __init__(self, network, address, timeout=30.0, tls=None):
         super().__init__(address[1] if isinstance(address, tuple) else 0, timeout,
                          address[0] if isinstance(address, tuple) else "rq")
-        self.network = network
+        self.network, self.tls = network, tls
         self.path = address if isinstance(address, str) else None
 
     def _connect(self, deadline):
@@ -67,6 +67,7 @@ class NetClient(Client):
                 else:
                     sock = rqnode.socket.create_connection((self.host, self.port), max(0.001, deadline - time.monotonic()))
                     sock.setsockopt(rqnode.socket.IPPROTO_TCP, rqnode.socket.TCP_NODELAY, 1)
+                    sock = self.tls.wrap_socket(sock, server_hostname=self.host) if self.tls else sock
                 result.append(sock)
             except OSError as e:
                 result.append(e)
@@ -201,7 +202,8 @@ class Load:
     """Writes and reads, each on a connection of its own, until stop(). A request that isn't answered with 200 and a
     result is a failure: nobody tries again. Writes go into t(id), so that check() can count what was acknowledged."""
 
-    def __init__(self, machines, network=None, writers=2, readers=1, pause=0.01):
+    def __init__(self, machines, network=None, writers=2, readers=1, pause=0.01, tls=None, headers=None):
+        self.tls, self.headers = tls, headers
         self.machines = machines
         self.network = network
         self.pause = pause
@@ -224,10 +226,10 @@ class Load:
 
     def _request(self, turn, target, body):
         machine = self.machines[turn % len(self.machines)]
-        client = NetClient(self.network or machine.network, (machine.ip, 4001), 40.0)
+        client = NetClient(self.network or machine.network, (machine.ip, 4001), 40.0, self.tls)
         begin = time.monotonic()
         try:
-            response = client.request("POST", target, json.dumps(body))
+            response = client.request("POST", target, json.dumps(body), self.headers)
             if response.status == 200 and b'"error"' not in response.body:
                 return None
             return "%s %s: %d %s" % (machine.name, target, response.status, response.body[:200])
@@ -272,8 +274,8 @@ class Load:
 
     def lost(self, machine):
         """Acknowledged writes that aren't there, and rows nobody wrote."""
-        client = machine.client()
-        response = client.request("POST", "/db/query?level=linearizable", json.dumps(["SELECT id FROM t"]))
+        client = NetClient(machine.network, (machine.ip, 4001), tls=self.tls)
+        response = client.request("POST", "/db/query?level=linearizable", json.dumps(["SELECT id FROM t"]), self.headers)
         there = {row[0] for row in json.loads(response.body)["results"][0].get("values", [])}
         return sorted(self.written - there), sorted(there - self.written - self.unknown)
 

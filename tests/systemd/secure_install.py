@@ -28,7 +28,7 @@ def a_failed_check_changes_nothing(operator, nodes, package, tally):
     before = fingerprint(nodes[:2])
     refuses(operator, tally, "rqctl install", "n2 (10.0.0.2): its node has data", "n3 (10.0.0.3): ssh failed", "No machine was changed")
     nodes[2].boot()
-    refuses(operator, tally, "rqctl install --replace", "install the package rq-server", "No machine was changed")
+    refuses(operator, tally, "rqctl install --replace", "n3 (10.0.0.3): it has no rq", "--program", "install the package rq-server", "No machine was changed")
     nodes[1].sh("rqsql 'DROP TABLE precious'; rqctl database create named")
     refuses(operator, tally, "rqctl install n2", "has data")
     tally.check(fingerprint(nodes[:2]) == before, "a refused installation has changed a machine")

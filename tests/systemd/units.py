@@ -24,6 +24,7 @@ from rqnode import Tally, exit_on_sigterm
 
 OLD_VERSION = "0.1.0"
 OTHER_SYSTEMS = {"Debian-13": "trixie"}
+WITHOUT_PACKAGES = {"copy"}
 TOOLS = ("mmdebstrap", "systemd-nspawn", "ip", "lintian", "rpmbuild", "rpmlint", "dpkg-deb")
 
 
@@ -73,10 +74,15 @@ def lint(new, tally):
 
 
 def prepare_tree(args, packages, suite="", more=()):
-    """The tree with what the packages depend on, and more: made once, then taken from the folder of an earlier run."""
+    """The tree with what the packages depend on, and more."""
     depends = ",".join(run("dpkg-deb", "-f", os.path.join(packages, name), "Depends").replace(" ", "").strip()
                        for name in files_in(packages) if name.endswith(".deb"))
     names = sorted({d.split("|")[0].split("(")[0] for d in depends.split(",")} - {"systemd"}) + ["rpm", "init-system-helpers", *more]
+    return tree_with(args, names, suite)
+
+
+def tree_with(args, names, suite=""):
+    """Made once, then taken from the directory of an earlier run."""
     key = hashlib.sha256(" ".join(["2", *names, suite]).encode()).hexdigest()[:12]
     tree = os.path.join(args.trees, key)
     os.makedirs(args.trees, exist_ok=True)
@@ -121,9 +127,26 @@ def build_old(args, out, work):
         run("git", "-C", ROOT, "worktree", "remove", "--force", source, check=False)
 
 
+def one_file(args, work):
+    """A copy in a directory of its own, which the machines may read."""
+    if args.program is None:
+        args.program = run(os.path.join(ROOT, "packaging/one-file"), "--quick", os.path.join(work, "built"), timeout=1800).splitlines()[-1]
+    return shutil.copy(args.program, os.path.join(tempfile.mkdtemp(prefix="", dir=work), "rqd"))
+
+
+def run_without_packages(args, wanted, tally, work):
+    import copied_install, disaster
+    for name, part in (("copy", copied_install),):
+        if name in wanted:
+            part.test(tree_with(args, disaster.PACKAGES), tempfile.mkdtemp(prefix="", dir=work), one_file(args, work), tally)
+
+
 def run_all(args, tally, work):
     new, old, both = os.path.join(args.build, "tested"), os.path.join(work, "old"), os.path.join(work, "both")
     wanted = args.only.split(",") if args.only else ["lint", "node", "proxy", "systems", "packages", "cluster"]
+    run_without_packages(args, wanted, tally, work)
+    if set(wanted) <= WITHOUT_PACKAGES:
+        return
     if not args.built:
         shutil.rmtree(new, ignore_errors=True)
         # Of a version that the one before can't read, for the test of a downgrade.
@@ -140,10 +163,13 @@ def run_all(args, tally, work):
             shutil.copy(os.path.join(folder, name), both)
     probe = os.path.join(work, "probe")
     run("gcc", "-O1", "-D_GNU_SOURCE", "-Wall", "-Werror", "-o", probe, os.path.join(HERE, "probe.c"))
-    import disaster, late_disk, one_node, package_cycles, proxy_unit, secure_install, systems, three_nodes
+    import disaster, late_disk, one_node, package_cycles, proxy_unit, secure_install, switch_to_package, systems, three_nodes
     for name, part in (("disaster", disaster), ("secure", secure_install)):
         if name in wanted:
             part.test(prepare_tree(args, new, more=disaster.PACKAGES), tempfile.mkdtemp(prefix="", dir=work), one(new, ".deb"), tally)
+    if "switch" in wanted:
+        switch_to_package.test(prepare_tree(args, new, more=disaster.PACKAGES), tempfile.mkdtemp(prefix="", dir=work), one(new, ".deb"),
+                               one_file(args, work), tally)
     if "systems" in wanted:
         for name, suite in OTHER_SYSTEMS.items():
             systems.test(name, bake(prepare_tree(args, new, suite), one(new, ".deb"), os.path.join(work, suite), tally), work, tally)
@@ -171,7 +197,8 @@ def main():
     parser.add_argument("--build", default=os.path.join(ROOT, "build-package"), help="build folder of the packages")
     parser.add_argument("--trees", default=os.path.join(ROOT, "build-trees"), help="where Debian trees are kept between runs")
     parser.add_argument("--old", help="commit to build as the version before")
-    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,disaster,secure")
+    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,disaster,secure,switch,copy; copy needs no packages")
+    parser.add_argument("--program", help="the one file (default: build it with packaging/one-file --quick)")
     parser.add_argument("--long", action="store_true", help="also run node, packages and cluster on the other systems")
     parser.add_argument("--system", choices=OTHER_SYSTEMS, help="run node, packages and cluster on this system instead of the host's")
     parser.add_argument("--built", action="store_true", help="test the packages that --build-only has made")

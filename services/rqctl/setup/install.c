@@ -2,27 +2,20 @@
  * Every step can be repeated (docs/internals/packaging.md#installation). */
 #include <errno.h>
 #include <fcntl.h>
-#include <time.h>
 
 #include "access/tasks.h"
 #include "base/cleanup.h"
-#include "base/clock.h"
-#include "setup/new_cluster.h"
-#include "setup/ssh.h"
+#include "setup/readiness.h"
 #include "setup/tasks.h"
+#include "setup/upgrade.h"
 #include "task/reply.h"
-
-enum { POLL_MS = 200, REQUEST_MS = 10000, NOTICE_MS = 10000, WAIT_DEFAULT_MS = 120000 };
-
-typedef struct target {
-        const cluster_member *node;
-        machine_state state;
-} target;
 
 typedef struct installation {
         control *c;
         cluster_members members;
-        target *targets;
+        machine_programs programs;
+        const cluster_member **nodes; /* those that are to be installed, */
+        machine *machines;            /* and their machines */
         size_t count;
 } installation;
 
@@ -65,25 +58,17 @@ static bool choose_targets(installation *job, int count, char **names) {
                         continue;
                 if (node->is_packaged && !can_be_installed(job, node, count, names))
                         return false;
-                job->targets[job->count++] = (target) { .node = node };
+                job->nodes[job->count] = node;
+                job->machines[job->count++] = (machine) { .node = node, .state = MACHINE_EMPTY };
         }
         return cluster_members_have(&job->c->s, job->c->folder, &job->members, count, names);
 }
 
 /* --- the machines ---------------------------------------------------------------------- */
 
-static bool is_for_check(const char *name) { return strcmp(name, "install.sh") == 0 || strcmp(name, "node.pem") == 0; }
-static bool is_for_witness(const char *name) { return strcmp(name, ADMIN_PASSWORD_FILE) != 0; }
-static bool is_any(const char *name) { return name != NULL; }
-
-static int run_script(control *c, const target *t, bool (*sends)(const char *name), const char *command) {
-        return ssh_run(&c->s, &(ssh_job) { .ssh = c->ssh ?: "ssh", .host = t->node->host,
-                                           .directory = t->node->directory, .sends = sends, .command = command });
-}
-
-/* Returns why the result of "install.sh --check" prevents the installation, or NULL. */
-static const char *objection(int code, bool replaces) {
-        switch (code) {
+/* Returns why the machine's state prevents the installation, or NULL. */
+static const char *objection(machine_state state, bool replaces) {
+        switch (state) {
         case MACHINE_EMPTY:
         case MACHINE_INSTALLED: return NULL;
         case MACHINE_HAS_DATA:
@@ -97,134 +82,69 @@ static const char *objection(int code, bool replaces) {
                 return replaces ? NULL : "it is a member of a cluster that was installed from other files. To keep it, "
                                          "use the directory of the original rqctl init. --replace would take its data "
                                          "out of service, so run rqctl backup --all first";
-        case SSH_FAILED: return SSH_FAILED_TEXT;
-        default: return "the check failed. The machine needs the package rq-server, and an ssh login with root or "
-                        "passwordless sudo";
         }
+        return NULL;
 }
 
 static bool confirms_replacing_members(const installation *job) {
         char question[256];
         size_t count = 0;
         for (size_t i = 0; i < job->count; i++)
-                count += job->targets[i].state == MACHINE_OTHER_MEMBER;
+                count += job->machines[i].state == MACHINE_OTHER_MEMBER;
         (void) snprintf(question, sizeof question, "Replace %zu existing cluster member%s? The data is moved aside, "
                         "and applications can no longer use it there.", count, count == 1 ? "" : "s");
         return count == 0 || control_agreed(job->c, "replacing a cluster member", question);
 }
 
+static void check_machine(installation *job, machine *m) {
+        control *c = job->c;
+        if (!m->node->is_packaged || !machine_inspect(c, m) ||
+            (m->software == SOFTWARE_MISSING && !machine_choose_program(c, m, &job->programs)))
+                return;
+        const char *problem = objection(m->state, c->replace);
+        if (problem != NULL)
+                machine_error(c, m, "%s", problem);
+}
+
 static bool check_machines(installation *job) {
         control *c = job->c;
-        for (size_t i = 0; i < job->count && !http_cancelled; i++) {
-                target *t = &job->targets[i];
-                const int code = t->node->is_packaged ? run_script(c, t, is_for_check, "sh install.sh --check")
-                                                      : MACHINE_EMPTY;
-                const char *problem = objection(code, c->replace);
-                if (problem == NULL)
-                        t->state = (machine_state) code;
-                else if (code >= 0 && !http_cancelled)
-                        session_error(&c->s, "%s (%s): %s", t->node->id, t->node->host, problem);
-        }
+        for (size_t i = 0; i < job->count && !http_cancelled; i++)
+                if (c->upgrade)
+                        (void) upgrade_check(c, &job->machines[i], &job->programs);
+                else
+                        check_machine(job, &job->machines[i]);
         c->s.failed = c->s.failed || http_cancelled || !confirms_replacing_members(job);
         if (c->s.failed)
                 (void) fputs("No machine was changed.\n", stderr);
         return !c->s.failed;
 }
 
-/* --replace never reaches an installed node, so repeating the whole command line keeps the cluster's data. */
-static bool install_machine(control *c, const target *t) {
-        const bool is_installed = t->state == MACHINE_INSTALLED;
-        control_done(c, "%s %s on %s.", is_installed ? "Starting" : "Installing", t->node->id, t->node->host);
-        if (run_script(c, t, is_installed ? is_for_check : t->node->is_witness ? is_for_witness : is_any,
-                       t->state == MACHINE_OTHER_MEMBER ? "sh install.sh --replace" : "sh install.sh") == 0)
-                return !http_cancelled;
-        session_error(&c->s, "%s (%s): the installation %s. Run this command again to continue", t->node->id,
-                      t->node->host, http_cancelled ? "was interrupted" : "failed");
-        return false;
+static bool provide_software(control *c, const machine *m) {
+        if (m->software == SOFTWARE_MISSING) {
+                control_done(c, "Copying rq %s to %s.", m->program->version, m->node->host);
+                return machine_stage(c, m) && machine_activate(c, m) && !http_cancelled;
+        }
+        if (c->program != NULL)
+                control_done(c, "%s keeps its rq, %s.", m->node->host,
+                             m->software == SOFTWARE_COPIED ? "which only --upgrade replaces"
+                                                            : "which is from a package or another installation");
+        return true;
+}
+
+static bool install_machine(control *c, const machine *m) {
+        bool ok = provide_software(c, m);
+        if (ok) {
+                control_done(c, "%s %s on %s.", m->state == MACHINE_INSTALLED ? "Starting" : "Installing", m->node->id,
+                             m->node->host);
+                ok = machine_install_node(c, m) && !http_cancelled;
+        }
+        if (!ok)
+                machine_error(c, m, "the installation %s. Run this command again to continue",
+                              http_cancelled ? "was interrupted" : "failed");
+        return ok;
 }
 
 /* --- the cluster ----------------------------------------------------------------------- */
-
-static http_client client_of(const control *c, const cluster_member *node) {
-        http_client http = http_to_node(&c->s.http, node->http_address);
-        http.scheme = "https";
-        http.timeout_ms = REQUEST_MS;
-        return http;
-}
-
-/* A witness serves no HTTP, and a replica may be behind NAT, so a voter reports on them. */
-static bool has_joined(const installation *job, const cluster_member *node) {
-        const char *path = node->is_replica ? "nodes?ver=2&nonvoters&timeout=2s" : "nodes?ver=2&timeout=2s";
-        for (size_t i = 0; i < job->members.count; i++) {
-                RQ_CLEANUP(reply_done) reply r = {0};
-                http_client http = client_of(job->c, &job->members.all[i]);
-                if (!cluster_member_is_for_clients(&job->members.all[i]) ||
-                    !document_ask(&http, "GET", path, &r.answer, &r.tree, &r.root))
-                        continue;
-                for (const json_value *n = document_first(r.root, "nodes"); n != NULL; n = n->next)
-                        if (document_is(json_member(n, "id"), node->id))
-                                return document_is_true(json_member(n, "reachable"));
-        }
-        return false;
-}
-
-static bool is_ready(const installation *job, const cluster_member *node, char why[static HTTP_PROBLEM_BYTES]) {
-        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
-        http_client http = client_of(job->c, node);
-        (void) snprintf(why, HTTP_PROBLEM_BYTES, node->is_replica ? "it is not connected to the voters"
-                                                                  : "the other members do not reach it");
-        if (node->is_witness || node->is_unaddressed)
-                return has_joined(job, node);
-        http_send(&http, &(http_request) { .method = "GET", .path = rq_bytes_text("readyz") }, &answer);
-        if (answer.status == 0 && node->is_replica && node->is_packaged && has_joined(job, node))
-                return true;
-        if (answer.status == 401 || answer.status == 403)
-                session_refused(&job->c->s, &answer, false);
-        const char *failed_check = rq_buf_append(&answer.body, "", 1) >= 0
-                                           ? strrchr((const char *) answer.body.data, ']') : NULL;
-        (void) snprintf(why, HTTP_PROBLEM_BYTES, "%s", answer.status == 0     ? answer.problem
-                                                       : failed_check != NULL ? failed_check + 1
-                                                                              : http_reason(answer.status));
-        why[strcspn(why, "\n")] = '\0';
-        return answer.status == 200;
-}
-
-static void report_timeout(control *c, const target *t, const char *why) {
-        const cluster_member *n = t->node;
-        if (n->is_packaged && n->is_replica)
-                session_error(&c->s, "%s is installed, but not ready: %s. It must reach the voters' Raft ports. See "
-                              "rqctl doctor and rqctl logs on %s. Then run this command again", n->id, why, n->host);
-        else if (n->is_packaged)
-                session_error(&c->s, "%s is installed, but not ready: %s. All nodes must be running and reach %s, and "
-                              "this machine must reach %s. See rqctl doctor and rqctl logs on %s. Then run this "
-                              "command again", n->id, why, n->raft_address, n->http_address, t->node->host);
-        else
-                session_error(&c->s, "%s is not ready: %s. Start every node on this machine yourself, as in: rqd "
-                              "-config %s/rq.conf %s/data", n->id, why, n->directory, n->directory);
-}
-
-static bool wait_for_nodes(const installation *job) {
-        control *c = job->c;
-        const uint64_t deadline_us = rq_clock_mono_us() + (c->wait_us ?: WAIT_DEFAULT_MS * UINT64_C(1000));
-        uint64_t notice_us = rq_clock_mono_us() + NOTICE_MS * UINT64_C(1000);
-        char why[HTTP_PROBLEM_BYTES];
-        for (size_t ready = 0; ready < job->count && !c->s.failed && !http_cancelled;) {
-                const target *t = &job->targets[ready];
-                if (is_ready(job, t->node, why)) {
-                        control_done(c, "%s %s.", t->node->id, t->node->is_unaddressed ? "has joined" : "is ready");
-                        ready++;
-                } else if (rq_clock_mono_us() >= deadline_us) {
-                        report_timeout(c, t, why);
-                } else if (rq_clock_mono_us() >= notice_us) {
-                        control_done(c, "Waiting for %s: %s", t->node->id, why);
-                        notice_us = rq_clock_mono_us() + NOTICE_MS * UINT64_C(1000);
-                } else {
-                        (void) nanosleep(&(struct timespec) { .tv_nsec = POLL_MS * 1000000L }, NULL);
-                }
-                (void) fflush(c->s.out);
-        }
-        return !c->s.failed && !http_cancelled;
-}
 
 /* If there are credentials, somebody may have disabled access control to lock them out. */
 static void enable_access_control(control *c) {
@@ -242,39 +162,54 @@ static void enable_access_control(control *c) {
 
 static void install(installation *job) {
         control *c = job->c;
-        char ca[PATH_MAX];
-        const http_client given = c->s.http;
         const cluster_member *asked = NULL;
         bool has_remote = false;
         for (size_t i = 0; i < job->count; i++) {
-                const target *t = &job->targets[i];
-                if (t->node->is_packaged && !install_machine(c, t))
+                const cluster_member *node = job->nodes[i];
+                if (node->is_packaged && !install_machine(c, &job->machines[i]))
                         return;
-                asked = cluster_member_is_for_clients(t->node) ? t->node : asked;
-                has_remote |= t->node->is_packaged;
+                asked = cluster_member_is_for_clients(node) ? node : asked;
+                has_remote |= node->is_packaged;
         }
         if (has_remote && c->s.profile.origin != PROFILE_NONE && !profile_remember(&c->s.profile))
                 session_warning(&c->s, "cannot write ~/.config/rq/installed: %s. In other directories, rqctl and rqsql "
                                        "will use this machine's node unless you set RQSQL_PROFILE", strerror(errno));
-        (void) snprintf(ca, sizeof ca, "%s/clients-ca.pem", c->folder);
-        c->s.http.ca_file = given.ca_file ?: ca;
-        if (wait_for_nodes(job) && c->s.profile.origin != PROFILE_NONE && asked != NULL) {
-                c->s.http = client_of(c, asked);
-                c->s.http.timeout_ms = given.timeout_ms;
+        if (readiness_wait(c, &job->members, job->nodes, job->count) && c->s.profile.origin != PROFILE_NONE &&
+            asked != NULL) {
+                http_client http = readiness_client(c, asked);
+                http.timeout_ms = c->s.http.timeout_ms;
+                c->s.http = http;
                 enable_access_control(c);
         }
+}
+
+static void run(installation *job, int count, char **names) {
+        control *c = job->c;
+        char ca[PATH_MAX];
+        const http_client given = c->s.http;
+        if (!choose_targets(job, count, names) || !machine_programs_read(c, &job->programs) || !check_machines(job))
+                return;
+        (void) snprintf(ca, sizeof ca, "%s/clients-ca.pem", c->folder);
+        c->s.http.ca_file = given.ca_file ?: ca;
+        if (c->upgrade)
+                upgrade_run(c, &job->members, job->machines, job->count, count == 1 && job->count == 1);
+        else
+                install(job);
         c->s.http = given;
 }
 
 void control_install(control *c, int count, char **words) {
         installation job = { .c = c };
         if (cluster_members_read(&c->s, c->folder, &job.members)) {
-                job.targets = reallocarray(NULL, job.members.count, sizeof *job.targets);
-                if (job.targets == NULL)
+                job.nodes = (const cluster_member **) calloc(job.members.count, sizeof *job.nodes);
+                job.machines = calloc(job.members.count, sizeof *job.machines);
+                if (job.nodes == NULL || job.machines == NULL)
                         session_error(&c->s, "out of memory");
-                else if (choose_targets(&job, count - 1, words + 1) && check_machines(&job))
-                        install(&job);
+                else
+                        run(&job, count - 1, words + 1);
         }
-        free(job.targets);
+        free((void *) job.nodes);
+        free(job.machines);
+        machine_programs_done(&job.programs);
         cluster_members_done(&job.members);
 }

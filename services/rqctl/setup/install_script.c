@@ -24,7 +24,7 @@ static const char inspect[] =
         "  exit $empty\n"
         "}\n"
         "if [ ! -d /etc/rq/credentials ] || [ ! -e /etc/rq/rq.conf ]; then\n"
-        "  echo 'install.sh: install the package rq-server on this machine first.' >&2\n"
+        "  echo 'install.sh: install the package rq-server on this machine first, or use rqctl install.' >&2\n"
         "  exit 1\n"
         "fi\n";
 

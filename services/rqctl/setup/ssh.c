@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
+#include "base/assert.h"
 #include "base/base64.h"
 #include "base/cleanup.h"
 #include "base/whole_io.h"
@@ -60,7 +61,8 @@ static bool put_directory(session *s, const ssh_job *job, rq_buf *script) {
 
 /* The braces make the shell read everything first, so a truncated script does nothing. */
 static bool build_script(session *s, const ssh_job *job, rq_buf *script) {
-        return is_built(s, rq_buf_append_text(script, "{\nset -eu\numask 077\nPATH=$PATH:/usr/sbin:/sbin\n")) &&
+        return is_built(s, rq_buf_append_text(script, "{\nset -eu\numask 077\n"
+                                                      "PATH=$PATH:/usr/sbin:/sbin:/usr/local/bin\n")) &&
                (job->directory == NULL || put_directory(s, job, script)) &&
                is_built(s, rq_buf_printf(script, "%s\n} </dev/null\n", job->command));
 }
@@ -103,20 +105,20 @@ static rq_err read_output(int fd, rq_buf *output) {
         return r;
 }
 
-int ssh_run(session *s, const ssh_job *job) {
-        RQ_CLEANUP(rq_buf_done) rq_buf script = {0};
+/* remote: the command line for the login shell. Without a host, the input is a script for this machine. */
+static int run(session *s, const ssh_job *job, const char *remote, rq_bytes content) {
         RQ_CLEANUP(rq_buf_done) rq_buf line = {0};
         pid_t pid = 0;
         int status = 0;
-        if (!build_script(s, job, &script) || !is_built(s, rq_buf_printf(&line, SSH_LINE "-- \"$@\"", job->ssh)))
+        if (!is_built(s, rq_buf_printf(&line, SSH_LINE "-- \"$@\"", job->ssh)))
                 return -1;
         RQ_CLEANUP(rq_closep) int input = memfd_create("rqctl", MFD_CLOEXEC);
         RQ_CLEANUP(rq_closep) int output = job->output != NULL ? memfd_create("rqctl", MFD_CLOEXEC) : -1;
-        if (!is_built(s, input < 0 || (job->output != NULL && output < 0)
-                                 ? rq_err_from_errno(errno) : rq_write_whole_at(input, rq_buf_bytes(&script), 0)))
+        if (!is_built(s, input < 0 || (job->output != NULL && output < 0) ? rq_err_from_errno(errno)
+                                                                          : rq_write_whole_at(input, content, 0)))
                 return -1;
         (void) fflush(s->out);
-        int error = spawn(job->host != NULL ? (const char *) line.data : AS_ROOT, job->host, "sh -c '" AS_ROOT "'",
+        int error = spawn(job->host != NULL ? (const char *) line.data : AS_ROOT, job->host, remote,
                           (int[]) { input, output, -1 }, &pid);
         if (error == 0)
                 error = wait_for(pid, &status);
@@ -127,6 +129,21 @@ int ssh_run(session *s, const ssh_job *job) {
         if (job->output != NULL && !is_built(s, read_output(output, job->output)))
                 return -1;
         return WIFEXITED(status) ? WEXITSTATUS(status) : SSH_FAILED;
+}
+
+int ssh_run(session *s, const ssh_job *job) {
+        RQ_CLEANUP(rq_buf_done) rq_buf script = {0};
+        return build_script(s, job, &script) ? run(s, job, "sh -c '" AS_ROOT "'", rq_buf_bytes(&script)) : -1;
+}
+
+int ssh_pipe(session *s, const ssh_job *job, rq_bytes input) {
+        RQ_CLEANUP(rq_buf_done) rq_buf remote = {0};
+        char word[SHELL_WORD_BYTES];
+        rq_assert(job->host != NULL && job->directory == NULL && strlen(job->command) < PATH_MAX);
+        if (!is_built(s, rq_buf_printf(&remote, "sh -c '[ \"$(id -u)\" = 0 ] || exec sudo -n sh -c \"$0\"; "
+                                                "exec sh -c \"$0\"' %s", shell_word(job->command, word))))
+                return -1;
+        return run(s, job, (const char *) remote.data, input);
 }
 
 bool ssh_tunnel_open(const char *ssh, const char *host, const char *address, ssh_tunnel *ret_tunnel) {

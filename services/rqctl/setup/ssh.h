@@ -21,6 +21,9 @@ enum { SSH_FAILED = 255 };
 /* The files travel on standard input, so no command line or log shows them. A user other than root needs sudo without a
  * password. Returns the command's exit code, SSH_FAILED, or -1 after a message. */
 int ssh_run(session *s, const ssh_job *job);
+/* The same for large data, which the command reads from its standard input. The command is one line, and visible to
+ * other users. The job has a host and no directory. */
+int ssh_pipe(session *s, const ssh_job *job, rq_bytes input);
 
 /* A stream socket that leads to `address`, as `host` reaches it (ssh -W). If that fails, the socket reports its end.
  * Returns false if ssh cannot be started. */

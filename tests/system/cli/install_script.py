@@ -104,6 +104,17 @@ def only_public_addresses_open_the_sandbox(m):
         drop_in.unlink(missing_ok=True)
 
 
+def a_wrong_program_reaches_no_machine(m):
+    rqctl = (m.root / "bin/rqctl").read_bytes()
+    far_sections = rqctl[:40] + b"\xff" * 8 + rqctl[48:]
+    for content in (b"", b"#!/bin/sh\n" * 20, rqctl[:63], rqctl[:4096], far_sections, pathlib.Path("/bin/sh").read_bytes()):
+        (m.root / "a $program").write_bytes(content)
+        done = subprocess.run([m.root / "bin/rqctl", "install", "--program", "a $program", "--ssh", "touch called #"], cwd=m.root,
+                              capture_output=True, text=True, check=False)
+        m.check(done.returncode == 1 and "a $program is not rq's one file" in done.stderr and not (m.root / "called").exists(), str(done))
+
+
 if __name__ == "__main__":
     sys.exit(cases.main([a_member_keeps_its_data, a_failed_run_can_be_repeated, a_lost_connection_does_not_interrupt_it,
-                         only_public_addresses_open_the_sandbox], Machine, cases.arguments(__doc__).parse_args()))
+                         only_public_addresses_open_the_sandbox, a_wrong_program_reaches_no_machine],
+                        Machine, cases.arguments(__doc__).parse_args()))

@@ -1,0 +1,52 @@
+# Generates the script "setup" from setup.in and the packages' own files. The one file links the object library rq_setup,
+# which has that script in its ELF section .rq_setup (services/rqctl/setup/program_file.c reads it).
+
+# The packages' paths become those below /usr/local.
+function(setup_add part mode source path)
+  cmake_path(ABSOLUTE_PATH source)
+  cmake_path(IS_PREFIX CMAKE_CURRENT_BINARY_DIR ${source} is_generated)
+  if(NOT is_generated)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
+  endif()
+  file(READ ${source} text)
+  string(REPLACE "/usr/lib/rq/" "/usr/local/lib/rq/" text "${text}")
+  string(REPLACE "=/usr/bin/rq" "=/usr/local/lib/rq/bin/rq" text "${text}")
+  if(is_generated)
+    string(REPLACE "${RQ_SBIN}" "/usr/local/lib/rq/bin" text "${text}")
+  endif()
+  set_property(DIRECTORY APPEND_STRING PROPERTY setup_files "\"$1\" ${part} ${mode} ${path} <<'END_OF_FILE'\n${text}END_OF_FILE\n")
+endfunction()
+
+# rq_install(FILES|PROGRAMS DESTINATION SOURCE... [RENAME NAME]): for the package rq-server, and for the script.
+function(rq_install kind destination)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" RENAME "")
+  set(mode_FILES 0644)
+  set(mode_PROGRAMS 0755)
+  foreach(source ${arg_UNPARSED_ARGUMENTS})
+    cmake_path(GET source FILENAME name)
+    if(arg_RENAME)
+      set(name ${arg_RENAME})
+    endif()
+    install(${kind} ${source} DESTINATION ${destination} RENAME ${name})
+    setup_add(server ${mode_${kind}} ${source} /usr/local/${destination}/${name})
+  endforeach()
+endfunction()
+
+function(setup_write)
+  get_property(files DIRECTORY PROPERTY setup_files)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS setup.in)
+  file(READ setup.in script)
+  string(REPLACE "@PROJECT_VERSION@" "${PROJECT_VERSION}" script "${script}")
+  string(REPLACE "@RQ_READERS_SINCE@" "${RQ_READERS_SINCE}" script "${script}")
+  string(REPLACE "@RQ_FILES@\n" "${files}" script "${script}")
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/setup.new "${script}")
+  file(COPY_FILE ${CMAKE_CURRENT_BINARY_DIR}/setup.new ${CMAKE_CURRENT_BINARY_DIR}/setup ONLY_IF_DIFFERENT)
+
+  string(REPLACE "\\" "\\\\" script "${script}")
+  string(REPLACE "\"" "\\\"" script "${script}")
+  string(REPLACE "\n" "\\n\"\n\"" script "${script}")
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/setup.new
+       "__attribute__((section(\".rq_setup\"), used, retain)) static const char setup[] =\n\"${script}\";\n")
+  file(COPY_FILE ${CMAKE_CURRENT_BINARY_DIR}/setup.new ${CMAKE_CURRENT_BINARY_DIR}/setup.c ONLY_IF_DIFFERENT)
+  add_library(rq_setup OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/setup.c)
+endfunction()
