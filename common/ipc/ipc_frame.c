@@ -78,6 +78,7 @@ bool ipc_type_is_known(uint16_t type) {
         case IPC_LOG_LOST:
         case IPC_BACKUP_DONE:
         case IPC_BACKUP_NOW:
+        case IPC_BACKUP_VERIFIED:
         case IPC_METRICS:
         case IPC_BACKUP_STATE:
         case IPC_ALARMS:

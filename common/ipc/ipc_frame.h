@@ -121,6 +121,7 @@ typedef enum ipc_type {
         IPC_ALARMS         = 102, /* consensus -> gateway: asks what is wrong with this node; the answer (minor 14) */
         IPC_DEMOTE         = 103, /* gateway -> consensus: a voter becomes a read replica (minor 18) */
         IPC_HANDOVER       = 104, /* consensus <-> gateway: prepares a return of leadership (minor 20) */
+        IPC_BACKUP_VERIFIED = 105, /* rqctl backups verify -> backup: it has passed (minor 20) */
 } ipc_type;
 
 /* A message of an unknown type is skipped. One of a known type without a rule is a protocol error. */

@@ -36,6 +36,7 @@ complete -c rqctl -l save-token -r -F -d 'database create, token create: write t
 complete -c rqctl -l ssh -x -d 'install, certificates renew: how to log in'
 complete -c rqctl -l wait -x -d 'install, certificates renew, migrate: how long to wait for the nodes'
 complete -c rqctl -l dir -r -F -d 'directory of the cluster files'
+complete -c rqctl -l as -x -d 'backups restore: create this database'
 complete -c rqctl -l to-time -x -d 'restore: a point in time'
 complete -c rqctl -l to-index -x -d 'restore: the state after this log entry'
 complete -c rqctl -l object -x -d 'restore: the full backup with this name'
@@ -87,8 +88,9 @@ complete -c rqctl -l plot -r -F -d 'bench: write the latency distribution as SVG
 complete -c rqctl -s v -l version -d 'print the version'
 complete -c rqctl -s h -l help -d 'list commands and options'
 
-complete -c rqctl -n __fish_use_subcommand -x -a 'access backup bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror mirrors node nodes queries recover restore revoke role snapshot start status stop token undo user whoami'
+complete -c rqctl -n __fish_use_subcommand -x -a 'access backup backups bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror mirrors node nodes queries recover restore revoke role snapshot start status stop token undo user whoami'
 complete -c rqctl -n '__fish_seen_subcommand_from certificates' -x -a 'renew'
+complete -c rqctl -n '__fish_seen_subcommand_from backups' -x -a 'now restore verify'
 complete -c rqctl -n '__fish_seen_subcommand_from clock' -x -a 'confirm reset'
 complete -c rqctl -n '__fish_seen_subcommand_from database' -x -a 'concurrent create drop fork limit list purge read-only restore transactions undrop urls usage'
 complete -c rqctl -n '__fish_seen_subcommand_from foreign-keys' -x -a 'check off on'

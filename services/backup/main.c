@@ -2,10 +2,12 @@
 #include <string.h>
 
 #include "backup_log.h"
+#include "backup_task.h"
 #include "log/log.h"
 #include "restore/command.h"
 #include "restore/log_command.h"
 #include "service.h"
+#include "tasks/command.h"
 #include "upload/look_command.h"
 #include "upload/now_command.h"
 
@@ -24,6 +26,8 @@ static int is_configured(int argc, char **argv) {
 int main(int argc, char **argv) {
         if (argc > 1 && strcmp(argv[1], "backup-now") == 0)
                 return now_command(argc - 1, argv + 1);
+        if (argc > 3 && strcmp(argv[2], BACKUP_TASK_OPTION) == 0)
+                return task_command(argc - 3, argv + 3);
         if (argc > 1 && restore_is_command(argv[1]))
                 return restore_command(argc, argv);
         if (argc > 1 && strcmp(argv[1], BACKUP_LOG_COMMAND) == 0)

@@ -10,6 +10,7 @@
 
 #include "backup.pb-c.h"
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "base/edit_distance.h"
 #include "config/backup_file.h"
 #include "continuous/continuous.h"
@@ -23,6 +24,7 @@
 #include "push/metrics_push.h"
 #include "restore/auto_restore.h"
 #include "restore/prover.h"
+#include "time/backup_times.h"
 #include "upload/removal.h"
 #include "upload/uploader.h"
 
@@ -47,6 +49,7 @@ typedef struct backup {
         restore_config *restore_config;
         auto_restore *restore;     /* NULL: none is wanted */
         metrics_push *push;        /* NULL: metrics aren't to be pushed */
+        last_backups times;
         ipc_listener *listener;
         waiter for_status[STATUS_WAITERS_MAX];
         size_t for_status_count;
@@ -82,6 +85,7 @@ static void on_status(void *arg) {
         json_auto_t *root = json_object();
         if (b->uploader != NULL) {
                 json_t *backups = uploader_status(b->uploader), *figures = uploader_figures(b->uploader);
+                backup_times_put_status(b->times, backups);
                 removal_put_figures(b->removal, figures);
                 if (b->prover != NULL) {
                         prover_put_status(b->prover, backups);
@@ -115,6 +119,25 @@ static rq_err on_status_get(void *arg, ipc_link *link, const ipc_frame *frame) {
                 uploader_ask_status(b->uploader);
         else
                 on_status(b);
+        return RQ_OK;
+}
+
+static void on_times(void *arg, last_backups heard) {
+        backup *b = arg;
+        if (!last_backups_merge(&b->times, heard, rq_clock_wall_us()))
+                return;
+        backup_times_write(rq_service_folder_path(b->service), b->times);
+        if (b->uploader != NULL)
+                uploader_say_times(b->uploader, b->times);
+}
+
+static rq_err on_verified(void *arg, ipc_link *link, const ipc_frame *frame) {
+        Rq__BackupDone done = RQ__BACKUP_DONE__INIT;
+        uint8_t packed[SMALL_BODY_BYTES];
+        done.done = true;
+        on_times(arg, (last_backups) { .verified_us = rq_clock_wall_us() });
+        (void) ipc_link_send(link, IPC_BACKUP_DONE, frame->request_id,
+                             rq_bytes_of(packed, rq__backup_done__pack(&done, packed)), (rq_bytes) {0});
         return RQ_OK;
 }
 
@@ -184,6 +207,7 @@ static const ipc_rule rules[] = {
         { IPC_METRICS, IPC_GATEWAY, 0, METRICS_BYTES_MAX, on_metrics },
         { IPC_STATUS_GET, IPC_GATEWAY | IPC_BACKUP | IPC_TOOL, SMALL_BODY_BYTES, 0, on_status_get },
         { IPC_BACKUP_NOW, IPC_BACKUP, 0, 0, on_backup_now },
+        { IPC_BACKUP_VERIFIED, IPC_BACKUP, 0, 0, on_verified },
 };
 
 /* --- life -------------------------------------------------------------------------- */
@@ -274,8 +298,10 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
         return r;
 }
 
-static void on_good(void *arg, const char *name) {
-        const backup *b = arg;
+static void on_good(void *arg, const char *name, bool is_verified) {
+        backup *b = arg;
+        if (is_verified)
+                on_times(b, (last_backups) { .verified_us = rq_clock_wall_us() });
         removal_begin(b->removal, name, uploader_clock(b->uploader));
 }
 
@@ -284,7 +310,7 @@ static void on_uploaded(void *arg, const char *name, const uint8_t digest[static
         if (b->prover != NULL)
                 prover_take(b->prover, name, digest);
         else
-                on_good(b, name);
+                on_good(b, name, false);
 }
 
 static rq_err open_continuous(backup *b) {
@@ -296,7 +322,7 @@ static rq_err open_continuous(backup *b) {
                 .key_file = b->config->target.encryption_key_file,
                 .keep = { .keep_count = b->config->keep_count, .keep_age_us = b->config->keep_age_us },
                 .scratch = b->config->verify ? b->proof_path : NULL,
-                .log_limit = b->config->continuous_log_limit,
+                .log_limit = b->config->continuous_log_limit, .on_times = on_times, .arg = b,
         };
         return b->config->continuous ? continuous_new(&options, &b->continuous) : RQ_OK;
 }
@@ -305,7 +331,7 @@ static rq_err open_uploader(backup *b) {
         const uploader_options options = {
                 .loop = rq_service_loop(b->service), .run_dir_fd = rq_service_run_dir_fd(b->service),
                 .config = b->config, .on_activity = on_activity, .on_uploaded = on_uploaded,
-                .on_status = on_status, .arg = b,
+                .on_times = on_times, .on_status = on_status, .arg = b,
         };
         if (b->config->target.warning != NULL)
                 rq_log_warning("%s", b->config->target.warning);
@@ -317,6 +343,8 @@ static rq_err open_uploader(backup *b) {
                 r = store_watch_new(options.loop, &b->config->target.place, b->config->target.key, &b->watch);
         if (r >= 0)
                 r = uploader_new(&options, &b->uploader);
+        if (r >= 0)
+                uploader_say_times(b->uploader, b->times);
         return r < 0 ? r : open_continuous(b);
 }
 
@@ -421,6 +449,7 @@ static rq_err start(rq_service *service, void **ret_state) {
         if (b == NULL)
                 return rq_log_error(RQ_ENOMEM, "Cannot start");
         b->service = service;
+        b->times = backup_times_read(rq_service_folder_path(service));
         step_back();
         rq_err r = read_configs(config, &b->config, &b->restore_config, &problem);
         if (r >= 0 && b->config != NULL)

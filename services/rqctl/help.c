@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "backups/tasks.h"
 #include "base/assert.h"
 #include "client/options/connection.h"
 #include "client/show/text.h"
@@ -28,11 +29,11 @@ static void print_option(const char *name, const char *help) {
 }
 
 static void print_heading(const char *text) {
-        const char *last = strlen(text) >= 80 ? strstr(text, " and ") : NULL;
-        if (last != NULL)
-                (void) printf("\n%.*s\n%s:\n", (int) (last - text), text, last + 1);
-        else
-                (void) printf("\n%s:\n", text);
+        enum { WIDTH = 79 };
+        (void) putchar('\n');
+        for (const char *end; strlen(text) > WIDTH && (end = memrchr(text, ',', WIDTH)) != NULL; text = end + 2)
+                (void) printf("%.*s,\n", (int) (end - text), text);
+        (void) printf("%s:\n", text);
 }
 
 static void print_general_options(bool has_json, bool asks) {
@@ -85,6 +86,6 @@ void help_print_task(const control_task *task) {
         print_general_options(task->no_json == NULL,
                               task->question != NULL || task->run == control_undo || task->run == control_recover ||
                                       task->run == control_foreign_keys_on || task->run == control_install ||
-                                      task->run == control_database_restore);
+                                      task->run == control_database_restore || task->run == control_backups_restore);
         (void) puts("\nrqctl --help lists the connection options. See also man rqctl.");
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "base/duration.h"
 #include "client/options/connection.h"
 #include "databases/tasks.h"
@@ -15,21 +16,24 @@ enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS
        FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
        OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW, REPLICA,
        INTERVAL, HEARTBEAT, NAME, WITH_ACCESS, BEFORE_MIGRATION, BACKUP, PROGRAM, UPGRADE, LEADER, KILL, SAVE_TOKEN,
+       AS,
        SETTING /* plus a setting_id */ };
 
 #define SECOND_US UINT64_C(1000000)
+
+#define BACKUPS_READERS "backups", "backups verify", "backups restore"
 
 const task_option option_table[] = {
         { { "status" }, "--watch", "refresh every two seconds" },
         { { "init" }, "--secure", "also create an administrator, a client profile, and users for nodes and proxies" },
         { { "init" }, "--backup DESTINATION",
           "back up continuously to a directory, s3://BUCKET/PREFIX or gs://BUCKET/PREFIX, or as a backup.json says" },
-        { { "init", "install", "start", "stop", "node add", "certificates renew" }, "--dir DIR",
-          "directory of the cluster's files (default: cluster)" },
-        { { "install", "start", "stop", "certificates renew" }, "--ssh COMMAND",
-          "how to log in, such as 'ssh -l ubuntu' (default: ssh)" },
-        { { "migrate", "install", "start", "stop", "certificates renew" }, "--wait TIME",
-          "how long to wait for the nodes (default: 2m; 30s for migrate)" },
+        { { "init", "install", "start", "stop", "node add", "certificates renew", "backups now", BACKUPS_READERS },
+          "--dir DIR", "directory of the cluster's files (default: cluster)" },
+        { { "install", "start", "stop", "certificates renew", "backups now", BACKUPS_READERS },
+          "--ssh COMMAND", "how to log in, such as 'ssh -l ubuntu' (default: ssh)" },
+        { { "migrate", "install", "start", "stop", "certificates renew", "backups verify", "backups restore" },
+          "--wait TIME", "how long to wait for the nodes (default: 2m; 30s for migrate)" },
         { { "install" }, "--replace", "move aside the data of any other node on those machines" },
         { { "install" }, "--upgrade", "upgrade the machines that have no package, one node at a time" },
         { { "install", "start" }, "--program FILE", "the one-file rqd for the machines (default: this program)" },
@@ -71,16 +75,17 @@ const task_option option_table[] = {
         { { "backup", "load" }, "--with-access", "one database with its settings and own users, as a tar archive" },
         { { "load" }, "--replace", "with --with-access: overwrite an existing database that has no grants" },
         { { "load" }, "--access MODE", "with --all: replace the cluster's users with the archive's, or skip those" },
-        { { "restore" }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
         { { "restore" }, "--to FILE", "write a new SQLite file instead of a data directory" },
         { { "restore" }, "--replace", "replace the node in DATA_DIR, and keep the old one" },
         { { "restore" }, "--list", "show the clusters that have backups there" },
-        { { "restore" }, "--cluster ID", "use this cluster's backups; a prefix is enough" },
-        { { "restore" }, "--latest", "the newest state (default)" },
-        { { "restore" }, "--object NAME", "the full backup with this name" },
-        { { "restore" }, "--to-time TIME", "a point in time: 16:05, -10m, or 2026-01-31T12:00:00Z" },
-        { { "restore" }, "--to-index N", "the state after this log entry" },
-        { { "restore" }, "--extensions-path PATHS", "the cluster's SQLite extensions, to write a file" },
+        { { "restore", BACKUPS_READERS }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
+        { { "restore", BACKUPS_READERS }, "--cluster ID", "use this cluster's backups; a prefix is enough" },
+        { { "restore", "backups verify", "backups restore" }, "--object NAME", "the full backup with this name" },
+        { { "restore", "backups restore" }, "--latest", "the newest state (default)" },
+        { { "restore", "backups restore" }, "--to-time TIME", "a point in time: 16:05, -10m, or 2026-01-31T12:00:00Z" },
+        { { "restore", "backups restore" }, "--to-index N", "the state after this log entry" },
+        { { "restore", "backups restore" }, "--extensions-path PATHS", "the cluster's SQLite extensions" },
+        { { "backups restore" }, "--as NEW", "create this database, and leave the original unchanged" },
         { { "history", "undo" }, "--from TIME", "range start: a request, 16:05, or -5h (default in history: -1h)" },
         { { "history", "undo" }, "--to TIME", "end of the range (default: now, or its start if that is a NUMBER)" },
         { { "undo", "grant", "revoke" }, "--table TABLE,...", "only these tables" },
@@ -136,7 +141,7 @@ static const struct option flags[] = {
         { "to-index", required_argument, NULL, TO_INDEX },
         { "object", required_argument, NULL, OBJECT },
         { "list", no_argument, NULL, LIST },     { "cluster", required_argument, NULL, CLUSTER },
-        { "latest", no_argument, NULL, LATEST },
+        { "latest", no_argument, NULL, LATEST }, { "as", required_argument, NULL, AS },
         { "extensions-path", required_argument, NULL, EXTENSIONS },
         { "size-limit", required_argument, NULL, SETTING + DB_SETTING_SIZE_LIMIT },
         { "transactions", required_argument, NULL, SETTING + DB_SETTING_IMMEDIATE },
@@ -328,6 +333,7 @@ static rq_err take(void *arg, int flag) {
         case OBJECT: c->restore.object = optarg; return RQ_OK;
         case LIST: c->restore.list = true; return RQ_OK;
         case CLUSTER: c->restore.cluster = optarg; return RQ_OK;
+        case AS: c->restore.as = optarg; return RQ_OK;
         case LATEST: c->restore.latest = true; return RQ_OK;
         case EXTENSIONS: c->restore.extensions = optarg; return RQ_OK;
         case SETTING ... SETTING + DB_SETTING_COUNT - 1:
@@ -389,7 +395,13 @@ rq_err options_parse(control *c, int argc, char **argv) {
             strcmp(first, "stop") == 0)
                 c->s.cluster_dir = c->folder; /* no other cluster's profile applies */
         c->s.json_errors = connection_has_option(argc, argv, letters, flags, 'j');
-        return connection_options(argc, argv, &c->s, letters, flags, take, c);
+        const bool knows_as = strcmp(first, "backups") == 0;
+        const rq_err r = connection_options(argc, argv, &c->s, letters, flags, take, c);
+        if (c->restore.as != NULL && !knows_as) { /* for the older tasks, it is short for --as-of */
+                c->as_of = RQ_TAKE(c->restore.as, NULL);
+                c->checked_options = (c->checked_options & ~checked_bit(AS)) | checked_bit(AS_OF);
+        }
+        return r;
 }
 
 static size_t row_of(const struct option *flag) {

@@ -4,7 +4,7 @@
 
 #include "task_table.h"
 
-enum { OPTION_TASKS_MAX = 12, OPTION_TEXT_BYTES = 160 };
+enum { OPTION_TASKS_MAX = 12, OPTION_TEXT_BYTES = 200 };
 
 typedef struct task_option {
         const char *tasks[OPTION_TASKS_MAX];

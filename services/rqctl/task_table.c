@@ -4,6 +4,7 @@
 
 #include "access/tasks.h"
 #include "archive/tasks.h"
+#include "backups/tasks.h"
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "bench/tasks.h"
@@ -145,8 +146,15 @@ const control_task task_table[] = {
         { "foreign-keys check", "", "list violations; exits with 1 if there are any",
           .run = control_foreign_keys_check },
 
+        { "backups", "", "list the automatic backups, and the times that can be restored", .run = control_backups,
+          .group = "Backup and restore" },
+        { "backups now", "", "make a full automatic backup now, and wait for it", .run = control_backups_now },
+        { "backups verify", "", "restore the newest backups to temporary files, and check them",
+          .run = control_backups_verify },
+        { "backups restore", "NAME", "restore a database from the automatic backups, to any time",
+          .run = control_backups_restore, .least = 1, .most = 1 },
         { "backup", "FILE", "copy one database to a SQLite file (- for stdout)", .shell = command_backup, .least = 1,
-          .most = 1, .run_all = control_backup_all, .group = "Backup and restore" },
+          .most = 1, .run_all = control_backup_all },
         { "dump", "FILE [TABLE,...]", "write the database as SQL (- for stdout)", .shell = command_dump, .least = 1,
           .most = 2 },
         { "load", "FILE", "replace the database with a SQLite file, or run a SQL dump atomically",
@@ -250,10 +258,14 @@ static void refuse_command(const session *s, int count, char **words) {
         }
         const char *other = closest_command(count, words);
         if (is_same(words[0], "backup-now") || is_same(words[0], "verify-backup"))
-                session_usage_error(s, "%s is a command of rqd. On a node's machine, run: rqd %s", words[0], words[0]);
+                session_usage_error(s, "unknown command %s. Did you mean rqctl backups %s?", words[0],
+                                    is_same(words[0], "backup-now") ? "now" : "verify");
         else if (close.best != NULL)
                 session_usage_error(s, "unknown command %s %s. Did you mean rqctl %s %s?", words[0], words[1], words[0],
                                     close.best);
+        else if (is_same(words[0], "backups"))
+                session_usage_error(s, "backups takes no argument, or one of these subcommands: %s",
+                                    (const char *) list.data);
         else if (list.size > 0)
                 session_usage_error(s, "%s needs one of these subcommands: %s", words[0], (const char *) list.data);
         else if (other != NULL)
@@ -270,7 +282,7 @@ const control_task *task_find(const control *c, int count, char **words, int *re
         for (int i = count - 1; i >= 0; i--)
                 if (fleet_refuse_expansion(&c->s, &c->fleet, words[i]))
                         return NULL;
-        if (task != NULL)
+        if (task != NULL && task->run != control_backups)
                 session_usage_error(&c->s, "too %s arguments. Usage: rqctl %s%s%s",
                                     arguments < task->least ? "few" : "many", task->name,
                                     task->arguments[0] != '\0' ? " " : "", task->arguments);

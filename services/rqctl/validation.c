@@ -4,6 +4,7 @@
 
 #include "access/tasks.h"
 #include "archive/tasks.h"
+#include "backups/tasks.h"
 #include "cluster/tasks.h"
 #include "databases/tasks.h"
 #include "history/tasks.h"
@@ -60,7 +61,8 @@ static const char *conflicting_options(const control *c, const control_task *tas
             task->run != control_init && task->run != control_add && task->run != control_install &&
             task->run != control_renew && task->run != control_start && task->run != control_stop)
                 return "--dir names a directory that does not exist";
-        return selection_conflict(&c->s, c->fleet.patterns) ?: control_misused_access_option(c, task->run);
+        return selection_conflict(&c->s, c->fleet.patterns) ?: control_misused_access_option(c, task->run)
+                       ?: control_misused_backups_option(c, task->run);
 }
 
 /* Whether the task works without the chosen database, and the choice cannot mislead. An owner knows only its URL. */

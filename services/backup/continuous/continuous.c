@@ -340,6 +340,7 @@ static void on_proven(work *w) {
                 (void) snprintf(c->proof_problem, sizeof c->proof_problem, "%s", why);
         if (w->err >= 0) {
                 c->proven_index = p->found.index;
+                c->o.on_times(c->o.arg, (last_backups) { .verified_us = rq_clock_wall_us() });
                 rq_log_info("Verified the continuous backup up to entry %" PRIu64 " by restoring it",
                             p->found.index);
                 if (strncmp(p->found.base.chain, rq_uuid_text(&c->cluster_id, own), sizeof own - 1) == 0)
@@ -373,6 +374,7 @@ static bool wants_base(const continuous *c) {
 /* Older copies are deleted only when the new one can be restored, and has been verified if that is configured. */
 static void adopt_base(continuous *c) {
         c->base_ceiling = 0;
+        c->o.on_times(c->o.arg, (last_backups) { .made_us = rq_clock_wall_us() });
         if (c->proof_worker != NULL)
                 prove(c);
         else

@@ -6,6 +6,7 @@
 #define RQ_BACKUP_CONTINUOUS_H
 
 #include "full/stamped.h"
+#include "last_backups.h"
 #include "loop/loop.h"
 #include "objects/object_store.h"
 
@@ -18,6 +19,8 @@ typedef struct continuous_options {
         stamped_rule keep;         /* base copies that stay, with the log behind them */
         const char *scratch;       /* a path in a folder with room, to prove each base copy; NULL: they aren't proven */
         uint64_t log_limit;        /* bytes that the log of rq-consensus may have while something isn't stored */
+        void (*on_times)(void *arg, last_backups times); /* a base copy was stored, or has passed verification */
+        void *arg;
 } continuous_options;
 
 typedef struct continuous continuous;

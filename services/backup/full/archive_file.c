@@ -13,7 +13,7 @@ enum { COPY_BYTES = 1024 * 1024 };
 static size_t at_most(uint64_t bytes, size_t limit) { return bytes < limit ? (size_t) bytes : limit; }
 
 rq_err archive_read(int fd, bool verifies, archive *ret_archive, rq_buf *problem) {
-        RQ_CLEANUP(archive_scan_done) archive_scan scan = {0};
+        RQ_CLEANUP(archive_scan_done) archive_scan scan = { .content.is_single = ret_archive->is_single };
         const size_t chunk_bytes = verifies ? COPY_BYTES : TAR_BLOCK_BYTES;
         RQ_CLEANUP(rq_freep) uint8_t *chunk = malloc(chunk_bytes);
         struct stat st;

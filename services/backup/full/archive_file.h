@@ -8,7 +8,7 @@
 #define PARTIAL_BACKUP_SUFFIX ".partial"
 
 /* verifies: reads all of it, and compares the checksums. Errors, with a cause appended to *problem: RQ_ECORRUPT,
- * RQ_EVERSION; also RQ_EIO and RQ_ENOMEM. */
+ * RQ_EVERSION; also RQ_EIO and RQ_ENOMEM. *ret_archive is empty, and has is_single set to read a single archive. */
 rq_err archive_read(int fd, bool verifies, archive *ret_archive, rq_buf *problem);
 static inline bool archive_is_plain(const archive *a) { return a->databases[0].offset == 0; }
 

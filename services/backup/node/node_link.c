@@ -29,6 +29,7 @@ struct node_link {
         bool has_catalog;
         const char *store_fault;
         uint64_t interval_us;
+        last_backups said, heard;
         bool is_maker, closing, comes; /* comes: a piece of the copy has */
         bool announced;            /* the interval, on this connection to rq-consensus */
         char cluster[RQ_UUID_TEXT_BYTES];
@@ -47,10 +48,12 @@ static void cancel_copy(const node_link *n) {
 }
 
 static void say_state(const node_link *n, bool made) {
-        uint8_t body[16];
+        uint8_t body[48];
         Rq__BackupState state = RQ__BACKUP_STATE__INIT;
         state.interval_us = n->interval_us;
         state.made = made;
+        state.last_backup_us = n->said.made_us;
+        state.last_verified_us = n->said.verified_us;
         if (ipc_dealer_protocol_minor(n->consensus) >= IPC_MINOR_BACKUP_STATE)
                 (void) ipc_dealer_send(n->consensus, IPC_BACKUP_STATE, 0,
                                        rq_bytes_of(body, rq__backup_state__pack(&state, body)), (rq_bytes) {0});
@@ -64,6 +67,7 @@ static rq_err on_node_state(void *arg, const ipc_frame *frame) {
         if (m == NULL)
                 return RQ_EPROTO;
         n->is_maker = (m->role == RQ__NODE_STATE__ROLE__LEADER || m->makes_backups) && m->ready;
+        n->heard = (last_backups) { m->last_backup_us, m->last_verified_us };
         rq_uuid cluster = {0};
         if (m->cluster_id.len == RQ_UUID_BYTES)
                 memcpy(cluster.bytes, m->cluster_id.data, RQ_UUID_BYTES);
@@ -175,6 +179,14 @@ bool node_link_is_maker(const node_link *n) { return n->is_maker; }
 
 void node_link_say_made(const node_link *n) { say_state(n, true); }
 
+void node_link_say_times(node_link *n, last_backups times) {
+        n->said = times;
+        if (n->announced)
+                say_state(n, false);
+}
+
+last_backups node_link_times(const node_link *n) { return n->heard; }
+
 const steady_clock *node_link_clock(const node_link *n) { return &n->clock; }
 const char *node_link_cluster(const node_link *n) { return n->cluster; }
 
@@ -197,7 +209,7 @@ bool node_link_ask_changed(node_link *n) {
 }
 
 bool node_link_copy(node_link *n, const node_copy *what) {
-        uint8_t body[64], payload[64];
+        uint8_t body[64], payload[192];
         Rq__Backup backup = RQ__BACKUP__INIT;
         Rq__Archive archive = RQ__ARCHIVE__INIT;
         Rq__ForeignKeys keys = RQ__FOREIGN_KEYS__INIT;
@@ -218,7 +230,8 @@ bool node_link_copy(node_link *n, const node_copy *what) {
                 archive.vacuum = what->vacuum;
                 archive.skips_failed = what->skips_failed;
                 archive.plain_if_alone = what->content == COPY_BACKUP;
-                archive.with_access = true;
+                archive.with_access = what->only == NULL;
+                archive.database = (char *) (uintptr_t) (what->only ?: "");
                 export.content_case = RQ__EXPORT__CONTENT_ARCHIVE;
                 export.archive = &archive;
         }

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/steady_clock.h"
 #include "database_record.h"
+#include "last_backups.h"
 #include "loop/loop.h"
 
 typedef struct node_link node_link;
@@ -31,6 +32,10 @@ node_link *node_link_free(node_link *link);
 bool node_link_is_maker(const node_link *link);
 /* All that has changed is backed up. */
 void node_link_say_made(const node_link *link);
+/* Tells the members, now and after each reconnection. */
+void node_link_say_times(node_link *link, last_backups times);
+/* What the members know. on_state follows a change. */
+last_backups node_link_times(const node_link *link);
 /* The cluster's id; "": not known yet. */
 const char *node_link_cluster(const node_link *link);
 const steady_clock *node_link_clock(const node_link *link);
@@ -60,6 +65,7 @@ typedef struct node_copy {
                 COPY_CATALOG,      /* a Catalog message; of no one database */
         } content;
         uint64_t database;
+        const char *only;          /* of an archive: this named database, without users; or NULL */
         bool vacuum, skips_failed; /* as in store.proto's Archive */
         uint64_t ahead_bytes;      /* at most so many come before node_link_credit() */
 } node_copy;

@@ -188,6 +188,9 @@ static rq_err choose_database(replay *x) {
         x->wanted.database = named != NULL ? named->number : DEFAULT_DATABASE;
         x->chosen = *chosen;
         x->chosen.settings = catalog_settings(&catalog, x->wanted.database);
+        if (x->plan->as_archive)
+                x->wanted = (node_copy) { .content = COPY_ARCHIVE, .only = named != NULL ? x->chosen.name : NULL,
+                                          .skips_failed = named == NULL, .ahead_bytes = CREDIT_BYTES };
         return RQ_OK;
 }
 

@@ -11,6 +11,7 @@ typedef struct replay_plan {
         const char *extensions; /* for -extensions-path; NULL: the flag is not passed */
         const char *database;   /* as for archive_choose() */
         bool all;               /* an archive of all databases instead */
+        bool as_archive;        /* a single archive of the database; for the default one, an archive of all */
         int fd;                 /* an empty file, which receives the database; borrowed */
 } replay_plan;
 

@@ -25,7 +25,7 @@ typedef struct task {
 struct prover {
         rq_loop *loop;
         const backup_target *target;
-        void (*on_good)(void *arg, const char *key);
+        void (*on_good)(void *arg, const char *key, bool is_verified);
         void *arg;
         char path[PATH_MAX];
         task current, next;
@@ -64,7 +64,7 @@ static void on_fetched(void *arg, const fetch_result *result) {
         if (r != RQ_ECANCELED)
                 tell(p, r, r >= 0 ? "" : problem.size > 0 ? (const char *) problem.data : result->problem);
         if (r >= 0 || r == RQ_ENOSPC)
-                p->on_good(p->arg, p->current.key);
+                p->on_good(p->arg, p->current.key, r >= 0);
         p->current.key[0] = '\0';
         rq_timer_set(&p->turn, 0);
 }
@@ -95,7 +95,7 @@ void prover_take(prover *p, const char *key, const uint8_t digest[static CONTENT
 }
 
 rq_err prover_new(rq_loop *loop, const backup_target *target, const char *folder,
-                  void (*on_good)(void *arg, const char *key), void *arg, prover **ret_prover) {
+                  void (*on_good)(void *arg, const char *key, bool is_verified), void *arg, prover **ret_prover) {
         prover *p = calloc(1, sizeof *p);
         if (p == NULL)
                 return RQ_ENOMEM;

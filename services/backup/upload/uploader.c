@@ -97,6 +97,7 @@ static void succeeded(uploader *u, const transfer_result *result) {
         u->has_newest = true;
         u->newest_id = result->id;
         u->newest_wall_us = u->begun_wall_us;
+        u->o.on_times(u->o.arg, (last_backups) { .made_us = u->newest_wall_us });
         u->looked_us = now_us();
         u->last_wall_us = rq_clock_wall_us();
         u->last_took_us = took_us;
@@ -210,6 +211,7 @@ static void looked(uploader *u, const transfer_result *result) {
         u->has_newest = is_ours && result->has_id;
         u->newest_id = result->id;
         u->newest_wall_us = is_ours ? result->modified_wall_us : 0;
+        u->o.on_times(u->o.arg, (last_backups) { .made_us = u->newest_wall_us });
         if (result->err < 0 && result->err != RQ_ENOENT) { /* credentials may be for writing alone */
                 u->figures.look_failed++;
                 if (first)
@@ -375,6 +377,7 @@ static void on_due(void *arg) {
 static void on_state(void *arg) {
         uploader *u = arg;
         const bool is_maker = node_link_is_maker(u->node);
+        u->o.on_times(u->o.arg, node_link_times(u->node));
         if (is_maker == u->led)
                 return;
         u->led = is_maker;
@@ -401,6 +404,8 @@ rq_err uploader_now(uploader *u, uploader_done *done, void *arg, uint64_t waiter
                 begin(u);
         return RQ_OK;
 }
+
+void uploader_say_times(uploader *u, last_backups times) { node_link_say_times(u->node, times); }
 
 const steady_clock *uploader_clock(const uploader *u) { return node_link_clock(u->node); }
 

@@ -9,6 +9,7 @@
 #include "base/steady_clock.h"
 #include "config/backup_file.h"
 #include "full/content_digest.h"
+#include "last_backups.h"
 #include "loop/loop.h"
 
 typedef struct uploader uploader;
@@ -20,6 +21,8 @@ typedef struct uploader_options {
         void (*on_activity)(void *arg, const char *text); /* for who looks at systemctl status */
         /* An object was uploaded; digest: of the database file in it. */
         void (*on_uploaded)(void *arg, const char *name, const uint8_t digest[static CONTENT_DIGEST_BYTES]);
+        /* It has made or found a backup, or the members have reported their times. */
+        void (*on_times)(void *arg, last_backups times);
         /* The answer to each uploader_ask_status(). */
         void (*on_status)(void *arg);
         void *arg;
@@ -40,6 +43,9 @@ void uploader_ask_status(uploader *u);
 json_t *uploader_status(const uploader *u);
 /* Counters, as /debug/vars of rqlite has them under "uploader". */
 json_t *uploader_figures(const uploader *u);
+
+/* Tells the other members. */
+void uploader_say_times(uploader *u, last_backups times);
 
 /* As the node reported it last. */
 const steady_clock *uploader_clock(const uploader *u);

@@ -461,8 +461,8 @@ static void make_grammar(grammar *g, const char *own_letters, const struct optio
 
 /* The options of each version after 0.5, newest first. None makes an abbreviation of an older option ambiguous. */
 static const char *const recent_options[] = {
-        " allow backup before-migration convention heartbeat interval kill leader name out-of-order placeholder program"
-        " save-token skip spreadsheet transactions upgrade with-access ",
+        " allow as backup before-migration convention heartbeat interval kill leader name out-of-order placeholder"
+        " program save-token skip spreadsheet transactions upgrade with-access ",
         " baseline concurrent databases dry-run force jobs sort status with-owner write ",
 };
 

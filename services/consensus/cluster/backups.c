@@ -204,16 +204,25 @@ static void tell_members(const struct backups *b, const membership *m, uint64_t 
         };
         for (uint32_t i = 0; i < m->count; i++) {
                 word.to = membership_raft_id(&m->members[i].disk_uuid);
-                if (word.to != b->node->raft_id && peers_view_of(b->node->peers, word.to, &view) && view.up &&
-                    view.protocol_minor >= PEER_MINOR_BACKUPS)
-                        (void) peers_send_backups(b->node->peers, &word);
+                if (word.to == b->node->raft_id || !peers_view_of(b->node->peers, word.to, &view) || !view.up ||
+                    view.protocol_minor < PEER_MINOR_BACKUPS)
+                        continue;
+                word.times = view.protocol_minor >= PEER_MINOR_BACKUP_TIMES ? b->times : (last_backups) {0};
+                (void) peers_send_backups(b->node->peers, &word);
         }
+}
+
+/* NODE_STATE passes them on to rq-backup. */
+static void take_times(struct backups *b, last_backups heard) {
+        if (last_backups_merge(&b->times, heard, rq_clock_wall_us()))
+                b->node->state_dirty = true;
 }
 
 void backups_on_peer(struct backups *b, const peer_backups *said) {
         const uint64_t now_us = rq_clock_mono_us();
         const backups_word word = { .wanted = said->wanted, .able = said->able, .interval_us = said->interval_us };
         backups_take(b, said->from, &word, now_us);
+        take_times(b, said->times);
         if (said->made_us_ago < INT64_MAX / 2)
                 backups_made(b, (int64_t) now_us - (int64_t) said->made_us_ago);
         if (said->from != node_leader(b->node))
@@ -234,6 +243,7 @@ rq_err backups_on_state(struct backups *b, ipc_link *link, const ipc_frame *fram
                 return RQ_EPROTO;
         const backups_word word = { .wanted = true, .able = true, .interval_us = body->interval_us };
         const bool made = body->made;
+        take_times(b, (last_backups) { body->last_backup_us, body->last_verified_us });
         rq_arena_reset(b->node->arena);
         if (word.interval_us > INT64_MAX / 4)
                 return RQ_EPROTO;

@@ -8,6 +8,7 @@
 #include "context/part.h"
 #include "core/membership.h"
 #include "ipc/ipc_link.h"
+#include "last_backups.h"
 
 struct backups;
 extern const part backups_part;
@@ -35,6 +36,7 @@ struct backups {
         uint64_t away_us;        /* since when this node's rq-backup has been down, if it is */
         uint64_t next_us;        /* when to tell the others */
         uint64_t lacks_since_us; /* since when the leader can't make them; 0: it can */
+        last_backups times;      /* the latest that any member has reported */
         bool lack_told, late_told;
 };
 

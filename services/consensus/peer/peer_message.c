@@ -63,7 +63,7 @@ bool peer_type_limits(uint16_t type, uint32_t *ret_body_bytes_max, uint32_t *ret
         case PEER_PONG: body = PEER_PING_BYTES; payload = MEMBERSHIP_COUNT_MAX * PEER_LAG_BYTES; break;
         case PEER_TURN: body = PEER_TURN_BYTES; payload = PEER_TURN_WORD_MAX; break;
         case PEER_RELAY: body = PEER_TURN_BYTES; payload = PEER_RELAY_BYTES_MAX; break;
-        case PEER_BACKUPS: body = PEER_BACKUPS_BYTES; break;
+        case PEER_BACKUPS: body = PEER_BACKUPS_BYTES; payload = LAST_BACKUPS_BYTES; break;
         case PEER_HORIZON: body = PEER_HORIZON_BYTES; break;
         case PEER_PREFERENCE: body = PEER_PREFERENCE_BYTES; break;
         case PEER_SAFETY: body = PEER_SAFETY_BYTES; break;

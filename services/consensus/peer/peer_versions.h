@@ -44,6 +44,7 @@ enum {
         PEER_MINOR_PACE             = 10, /* the long form of HEARTBEAT */
         PEER_MINOR_TWO_WAY          = 10, /* a voter sends on the connections that a read replica has made */
         PEER_MINOR_COMPRESSION      = 10,
+        PEER_MINOR_BACKUP_TIMES     = 10, /* BACKUPS may have a payload */
         PEER_MINOR_REPAIR           = 10, /* RELAY and REPAIRS */
 };
 

@@ -94,12 +94,14 @@ static rq_err take_opaque(peers_source *in, rq_bytes body, rq_bytes payload,
         return RQ_OK;
 }
 
-static rq_err take_backups(peers_source *in, rq_bytes body) {
+static rq_err take_backups(peers_source *in, rq_bytes body, rq_bytes payload) {
         const peers_changes *changes = &in->p->o.changes;
         peer_backups said;
         rq_err r = peer_backups_decode(body, &said);
         if (r < 0 || said.from != in->remote->id || said.to != in->p->id)
                 return RQ_EPROTO;
+        if (payload.size == LAST_BACKUPS_BYTES)
+                said.times = last_backups_decode(payload.data);
         if (changes->on_backups != NULL)
                 changes->on_backups(changes->arg, &said);
         return RQ_OK;
@@ -344,7 +346,7 @@ rq_err peers_take_frame(peers_source *in, const peer_header *header, rq_bytes bo
         if (header->type == PEER_REPAIRS)
                 return take_repairs(in, body, payload);
         if (header->type == PEER_BACKUPS)
-                return take_backups(in, body);
+                return take_backups(in, body, payload);
         if (header->type == PEER_SAFETY)
                 return take_safety(in, body);
         if (header->type == PEER_HORIZON)

@@ -131,6 +131,8 @@ void node_state_send(struct node_state *s, ipc_link *link) {
                 body.database_id = (ProtobufCBinaryData) { .data = s->node->identity.database_id.bytes,
                                                            .len = RQ_UUID_BYTES };
         body.makes_backups = backups_stands_in(s->backups);
+        body.last_backup_us = s->backups->times.made_us;
+        body.last_verified_us = s->backups->times.verified_us;
         rq_uuid store = weak_store(s->node);
         if (!rq_uuid_is_zero(&store))
                 body.weak_store = (ProtobufCBinaryData) { .data = store.bytes, .len = sizeof store.bytes };

@@ -61,11 +61,10 @@ static bool verify(archive_file *f, uint8_t *chunk) {
         return archive_scan_end(&f->scan) >= 0;
 }
 
-static bool open_and_verify(archive_file *f, const char *name) {
-        RQ_CLEANUP(rq_freep) uint8_t *chunk = malloc(CHUNK_BYTES);
-        RQ_CLEANUP(rq_closep) int fd = strcmp(name, "-") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
-                                                              : open(name, O_RDONLY | O_CLOEXEC);
-        if (fd < 0 || chunk == NULL)
+static bool open_and_verify(archive_file *f, int take_fd) {
+        RQ_CLEANUP(rq_closep) int fd = take_fd;
+        RQ_CLEANUP(rq_freep) uint8_t *chunk = fd >= 0 ? malloc(CHUNK_BYTES) : NULL;
+        if (chunk == NULL)
                 return fail(f, "", strerror(errno));
         if (isatty(fd))
                 return fail(f, "it is a terminal: ", "name a file");
@@ -79,10 +78,15 @@ static bool open_and_verify(archive_file *f, const char *name) {
         return verify(f, chunk);
 }
 
-bool archive_file_open(archive_file *f, const char *name) {
-        const bool is_sound = open_and_verify(f, name);
+bool archive_file_take(archive_file *f, int take_fd) {
+        const bool is_sound = open_and_verify(f, take_fd);
         progress_clear(&f->progress);
         return is_sound;
+}
+
+bool archive_file_open(archive_file *f, const char *name) {
+        return archive_file_take(f, strcmp(name, "-") == 0 ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                                           : open(name, O_RDONLY | O_CLOEXEC));
 }
 
 void archive_file_done(archive_file *f) {

@@ -19,6 +19,7 @@ typedef struct archive_file {
 
 /* name: "-" is stdin. A pipe is first copied to an unlinked temporary file. */
 bool archive_file_open(archive_file *f, const char *name);
+bool archive_file_take(archive_file *f, int take_fd); /* the same for an open file; -1: errno says why not */
 void archive_file_done(archive_file *f);
 
 /* A stream of one database's file, one at a time. It is fastest in the order of the archive. NULL: memory is out. */

@@ -5,9 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/sibling.h"
 #include "client/commands/cluster.h"
 #include "host/tasks.h"
 #include "task/control.h"
@@ -15,17 +17,39 @@
 
 enum { WORDS_MAX = 64, STATUS_WAIT_MS = 5000 };
 
+/* Returns only on failure. rq's own program comes first, because it may not be in the PATH. */
+static void execute(const char *const *words) {
+        if (strcmp(words[0], "rqd") == 0)
+                rq_sibling_exec(words[0], (char *const *) (uintptr_t) words);
+        (void) execvp(words[0], (char *const *) (uintptr_t) words);
+}
+
+/* output_fd: receives its standard output and error; -1 keeps ours. Returns whether it has succeeded. */
+static bool run(const char *const *words, int output_fd) {
+        int status = -1;
+        const pid_t pid = fork();
+        if (pid == 0) {
+                if (output_fd < 0 || (dup2(output_fd, STDOUT_FILENO) >= 0 && dup2(output_fd, STDERR_FILENO) >= 0))
+                        execute(words);
+                (void) fprintf(stderr, "Cannot run %s: %s\n", words[0], strerror(errno));
+                _exit(EXIT_FAILURE);
+        }
+        while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+                ;
+        return status == 0;
+}
+
 /* The program takes the place of this one. before: its own first arguments, with a NULL behind them. */
 static void become(control *c, const char *program, const char *const *before, int count, char **words) {
-        char *arguments[WORDS_MAX + 1];
+        const char *arguments[WORDS_MAX + 1];
         int used = 0;
-        arguments[used++] = (char *) (uintptr_t) program;
+        arguments[used++] = program;
         for (; *before != NULL; before++)
-                arguments[used++] = (char *) (uintptr_t) *before;
+                arguments[used++] = *before;
         for (int i = 1; i < count && used < WORDS_MAX; i++)
                 arguments[used++] = words[i];
         arguments[used] = NULL;
-        (void) execvp(program, arguments);
+        execute(arguments);
         session_error(&c->s, "cannot run %s: %s", program, strerror(errno));
 }
 
@@ -51,15 +75,13 @@ void control_doctor(control *c, int count, char **words) {
 }
 
 /* Adds the output of a command on this machine. The journal has no values of statements. */
-static void add_output(FILE *file, const char *line) {
-        char text[16 * 1024];
-        (void) fprintf(file, "----------------------------------------\n$ %s\n", line);
+static void add_output(FILE *file, const char *const *words) {
+        (void) fputs("----------------------------------------\n$", file);
+        for (size_t i = 0; words[i] != NULL; i++)
+                (void) fprintf(file, " %s", words[i]);
+        (void) fputc('\n', file);
         (void) fflush(file);
-        FILE *out = popen(line, "re");
-        for (size_t size; out != NULL && (size = fread(text, 1, sizeof text, out)) > 0;)
-                (void) fwrite(text, 1, size, file);
-        if (out != NULL)
-                (void) pclose(out);
+        (void) run(words, fileno(file));
 }
 
 void control_bundle(control *c, int count, char **words) {
@@ -67,9 +89,10 @@ void control_bundle(control *c, int count, char **words) {
         FILE *file = c->s.failed ? NULL : fopen(words[1], "ae");
         if (file == NULL)
                 return;
-        add_output(file, "uname -a");
-        add_output(file, "rqd doctor --quick 2>&1");
-        add_output(file, "journalctl --no-pager --output short-iso --lines 5000 --unit 'rq-*' 2>&1");
+        add_output(file, (const char *const[]) { "uname", "-a", NULL });
+        add_output(file, (const char *const[]) { "rqd", "doctor", "--quick", NULL });
+        add_output(file, (const char *const[]) { "journalctl", "--no-pager", "--output", "short-iso", "--lines", "5000",
+                                                 "--unit", "rq-*", NULL });
         if (fclose(file) != 0)
                 session_error(&c->s, "%s: %s", words[1], strerror(errno));
         else
@@ -140,9 +163,9 @@ static last_writes find_last_writes(control *c) {
 void control_rebuild(control *c, int count, char **words) {
         static const char stop[] = "systemctl stop rq.target rq-gateway rq-consensus rq-store",
                           start[] = "systemctl start rq.target";
+        static const char *const rebuild[] = { "rqd", "recover", "--rebuild", "/var/lib/rq", NULL },
+                          *const forced[] = { "rqd", "recover", "--rebuild", "--force", "/var/lib/rq", NULL };
         const last_writes writes = find_last_writes(c);
-        const char *rebuild = writes == WRITES_ELSEWHERE ? "rqd recover --rebuild --force /var/lib/rq"
-                                                         : "rqd recover --rebuild /var/lib/rq";
         (void) count, (void) words;
         if (writes == WRITES_HERE_ALONE) {
                 session_error(&c->s,
@@ -156,7 +179,8 @@ void control_rebuild(control *c, int count, char **words) {
                               "DATA_DIR\", and start it. If its disk is empty, start it with -join");
                 return;
         }
-        const bool stopped = system(stop) == 0, rebuilt = stopped && system(rebuild) == 0;
+        const bool stopped = system(stop) == 0,
+                   rebuilt = stopped && run(writes == WRITES_ELSEWHERE ? forced : rebuild, -1);
         if (system(start) != 0 || !stopped)
                 session_error(&c->s, "the node cannot be %s: run this command as root",
                                      stopped ? "started" : "stopped");

@@ -24,7 +24,7 @@ static void put_event(rq_buf *out, rq_bytes node_id, const json_value *note, con
         const rq_bytes name = text_at(note, "name"), shown = name.size > 0 ? name : text_at(note, "id");
         char when[SIZE_TEXT_BYTES];
         (void) rq_buf_printf(out, "  %.*s: database %s%.*s %s %s", TEXT_OF(node_id), name.size > 0 ? "" : "id ",
-                             TEXT_OF(shown), event, time_text(ms, when) ? when : "an unknown time");
+                             TEXT_OF(shown), event, status_time_text(ms, when) ? when : "an unknown time");
 }
 
 static void put_cause(rq_buf *out, const json_value *note) {

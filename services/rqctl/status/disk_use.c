@@ -36,7 +36,7 @@ const char *size_text(uint64_t bytes, char text[static SIZE_TEXT_BYTES]) {
         return text;
 }
 
-bool time_text(const json_value *ms, char text[static TEXT_BYTES]) {
+bool status_time_text(const json_value *ms, char text[static TEXT_BYTES]) {
         const time_t seconds = (time_t) (document_number(ms) / 1000);
         struct tm utc;
         return seconds > 0 && gmtime_r(&seconds, &utc) != NULL &&
@@ -68,8 +68,8 @@ static void put_part(rq_buf *out, const part *p, const json_value *status) {
         if (bytes == 0)
                 return;
         (void) rq_buf_printf(out, "  %-9s %7s", p->label, size_text(bytes, size));
-        if (times == NULL || !time_text(json_member(times, "first_expiry_timestamp"), first) ||
-            !time_text(json_member(times, "last_expiry_timestamp"), last))
+        if (times == NULL || !status_time_text(json_member(times, "first_expiry_timestamp"), first) ||
+            !status_time_text(json_member(times, "last_expiry_timestamp"), last))
                 (void) rq_buf_printf(out, "%s%s\n", kept != NULL ? "  " : "", kept ?: "");
         else if (rq_bytes_equal(rq_bytes_text(first), rq_bytes_text(last)))
                 (void) rq_buf_printf(out, "  expires %s\n", last);

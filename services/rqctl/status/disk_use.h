@@ -21,6 +21,6 @@ enum { SIZE_TEXT_BYTES = 32 };
 const char *size_text(uint64_t bytes, char text[static SIZE_TEXT_BYTES]);
 
 /* In UTC, like the other times of rqctl status. False: there is no such time. */
-bool time_text(const json_value *ms, char text[static SIZE_TEXT_BYTES]);
+bool status_time_text(const json_value *ms, char text[static SIZE_TEXT_BYTES]);
 
 #endif

@@ -32,6 +32,7 @@ typedef struct view {
         char writes[256]; /* with a witness: on which disks they are, as the leader says; "": there is none */
         bool backs_up;
         char backup[64];  /* when the newest automatic backup was made; "": there is none */
+        char verified[64]; /* when a backup last passed verification; "": never */
         uint64_t archived_index, archived_ms; /* the last entry in the continuous backup, and its time; 0: unknown */
         uint64_t unenforced_count; /* databases that declare foreign keys, and don't enforce them */
         uint64_t unenforced_ids[UNENFORCED_IDS_MAX]; /* the first of them */
@@ -110,7 +111,8 @@ static void keep(char to[static 64], const json_value *value) {
 
 /* NULL: there is none. */
 static const json_value *newest_backup(const json_value *status) {
-        const json_value *time = document_find(status, "auto_backups.newest_backup_time");
+        const json_value *time = document_find(status, "auto_backups.last_backup_time")
+                                         ?: document_find(status, "auto_backups.newest_backup_time"); /* before 0.7 */
         return time == NULL || document_is(time, "0001-01-01T00:00:00Z") ? NULL : time;
 }
 
@@ -127,6 +129,10 @@ static void note_common(view *v, const json_value *status) {
         keep(text, backup);
         if (strcmp(text, v->backup) > 0) /* 2026-01-31T12:00:00Z */
                 keep(v->backup, backup);
+        const json_value *verified = document_find(status, "auto_backups.last_verification_time");
+        keep(text, verified);
+        if (strcmp(text, v->verified) > 0)
+                keep(v->verified, verified);
         const uint64_t index = document_number(document_find(status, "auto_backups.continuous.stored_index"));
         if (index > v->archived_index || (index == v->archived_index && v->archived_ms == 0)) {
                 v->archived_index = index;
@@ -298,6 +304,7 @@ static void add_row(view *v, const json_value *node, const json_value *seen, con
                                  zero = { .kind = JSON_NUMBER, .text = rq_bytes_text("0") };
                 cell_put(&row, count == NULL && status != NULL ? &zero : count);
                 damage_put_cells(&row, status);
+                cell_put(&row, document_find(status, "auto_backups.last_verification_time"));
         } else if (json_member(node, "id") != NULL) {
                 damage_note(&v->damage, json_member(node, "id")->text, status);
         }
@@ -478,12 +485,15 @@ static void put_problems(const session *s, const rq_buf *problems) {
                 (void) fwrite(problems->data, 1, problems->size, stderr);
 }
 
-static void show_restorable(const view *v) {
+static void show_backups(const view *v) {
         const time_t seconds = (time_t) (v->archived_ms / 1000);
         char when[32] = "";
         struct tm utc;
         if (v->archived_ms > 0 && gmtime_r(&seconds, &utc) != NULL)
                 (void) strftime(when, sizeof when, " (%Y-%m-%dT%H:%M:%SZ)", &utc);
+        if (v->backs_up)
+                (void) fprintf(v->c->s.out, "Last verification of a backup: %s.\n",
+                               v->verified[0] != '\0' ? v->verified : "none (rqctl backups verify)");
         if (v->archived_index > 0)
                 (void) fprintf(v->c->s.out, "Continuous backup: restorable up to entry %llu%s.\n",
                                (unsigned long long) v->archived_index, when);
@@ -551,7 +561,7 @@ static void show(view *v) {
         table_show(v->c,
                    all ? "[\"node\",\"role\",\"address\",\"version\",\"entry\",\"behind\",\"database\",\"content\","
                          "\"disk_free\",\"last_backup\",\"state\",\"alarms\",\"settings_for_restart\","
-                         "\"named_databases\"," DAMAGE_COLUMNS "]"
+                         "\"named_databases\"," DAMAGE_COLUMNS ",\"last_verification\"]"
                        : "[\"node\",\"role\",\"address\",\"behind\",\"database\",\"free\",\"state\"]",
                    rq_buf_bytes(&v->rows));
         if (!all)
@@ -564,7 +574,7 @@ static void show(view *v) {
                                                      : "No automatic backups",
                                v->backup);
         if (!all)
-                show_restorable(v);
+                show_backups(v);
         damage_show(&v->damage, s->out);
         if (!all)
                 show_databases(v);

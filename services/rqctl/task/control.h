@@ -20,6 +20,7 @@ typedef struct bench_options {
 /* Which backup to restore. The strings may be NULL. */
 typedef struct restore_choice {
         const char *to_time, *to_index, *object, *extensions, *cluster;
+        const char *as; /* the name of a new database */
         bool latest, list;
 } restore_choice;
 

@@ -116,7 +116,8 @@ def the_database_is_named(c):
     b.one(".settings [data-key=read_only] dd", "off")
     Base(node, "shop").json("PUT", "/db/read-only")
     b.one(".settings [data-key=read_only] dd", "on")
-    c.check(re.search(r"Last automatic backup: \S+ \S+\+05:30\.", b.text(".last-backup")) and "+05:30" in b.text("[data-title=Since]"), b.text("main"))
+    b.one(".last-backup", "Last verification: 20")
+    c.check(re.search(r"Last automatic backup: \S+ \S+\+05:30\. Last verification: \S+ \S+\+05:30\.", b.text(".last-backup")) and "+05:30" in b.text("[data-title=Since]"), b.text("main"))
 
     Base(node, "shop").json("DELETE", "/db/read-only")
     root.json("PUT", "/databases/shop/size-limit", {"size_limit": 4096})
