@@ -145,7 +145,8 @@ static bool is_of_platform(const char *variable) {
 }
 
 static bool is_no_configuration(const char *variable) {
-        return strncmp(variable, "RQ_INTERNAL_", 12) == 0 || strncmp(variable, "RQ_TEST_", 8) == 0;
+        return strncmp(variable, "RQ_INTERNAL_", 12) == 0 || strncmp(variable, "RQ_TEST_", 8) == 0 ||
+               strncmp(variable, "RQ_PROXY_", 9) == 0;
 }
 
 rq_err config_read_environment(loader *l) {

@@ -108,6 +108,11 @@ bool cluster_file_close(session *s, const char *name, FILE *file) {
         return false;
 }
 
+void cluster_file_put_path(FILE *file, const char *key, const char *directory, const char *name) {
+        const char *quote = strpbrk(directory, "#;") == NULL ? "" : strchr(directory, '"') == NULL ? "\"" : "'";
+        (void) fprintf(file, "%s = %s%s/%s%s\n", key, quote, directory, name, quote);
+}
+
 void cluster_directory_remove(int parent_fd, const char *name) {
         RQ_CLEANUP(rq_closep) int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         struct dirent **entries = NULL;

@@ -53,6 +53,8 @@ void cluster_members_done(cluster_members *members);
 /* Names are relative to the directory descriptors. No existing file is overwritten. */
 FILE *cluster_file_create(session *s, int fd, const char *name, mode_t mode);
 bool cluster_file_close(session *s, const char *name, FILE *file);
+/* Writes a line of rq.conf that names a file. */
+void cluster_file_put_path(FILE *file, const char *key, const char *directory, const char *name);
 bool cluster_file_copy(session *s, int from_fd, const char *name, int to_fd, mode_t mode);
 /* Removes a directory that has no subdirectories, as far as possible. */
 void cluster_directory_remove(int parent_fd, const char *name);

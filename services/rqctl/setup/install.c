@@ -5,6 +5,7 @@
 
 #include "access/tasks.h"
 #include "base/cleanup.h"
+#include "setup/backup_setup.h"
 #include "setup/readiness.h"
 #include "setup/tasks.h"
 #include "setup/upgrade.h"
@@ -181,6 +182,7 @@ static void install(installation *job) {
                 c->s.http = http;
                 enable_access_control(c);
         }
+        backup_setup_apply(c, &job->members, job->nodes, job->count);
 }
 
 static void run(installation *job, int count, char **names) {

@@ -12,6 +12,7 @@
 
 #include "base/cleanup.h"
 #include "base/json_text.h"
+#include "setup/backup_plan.h"
 #include "setup/new_cluster.h"
 #include "setup/ssh.h"
 #include "setup/tasks.h"
@@ -98,18 +99,20 @@ static bool write_configuration(const new_cluster *k, const new_node *n, int fd)
                                        node_address(&k->nodes[i], k->nodes[i].port + 1, text));
                 (void) fputc('\n', f);
         }
-        RQ_CLEANUP(rq_freep) char *folder = NULL;
-        if (asprintf(&folder, "%s/%s", k->folder, n->id) < 0)
-                folder = NULL;
+        char folder[PATH_MAX + NAME_BYTES];
+        (void) snprintf(folder, sizeof folder, "%s/%s", k->folder, n->id);
         const char *consensus = k->here ? folder : "/etc/rq/credentials/consensus",
                    *gateway = k->here ? folder : "/etc/rq/credentials/gateway";
-        (void) fprintf(f,
-                       "node-cert = %s/node.pem\nnode-key = %s/node-key.pem\nnode-ca-cert = %s/nodes-ca.pem\n"
-                       "node-verify-client = true\nnode-verify-common-name = rq-node\n"
-                       "http-cert = %s/http-cert.pem\nhttp-key = %s/http-key.pem\n",
-                       consensus, consensus, consensus, gateway, gateway);
-        if (k->secure && k->join == NULL)
-                (void) fprintf(f, "auth = %s/users.json\njoin-as = " JOIN_USER "\n", k->here ? k->folder : gateway);
+        cluster_file_put_path(f, "node-cert", consensus, "node.pem");
+        cluster_file_put_path(f, "node-key", consensus, "node-key.pem");
+        cluster_file_put_path(f, "node-ca-cert", consensus, "nodes-ca.pem");
+        (void) fputs("node-verify-client = true\nnode-verify-common-name = rq-node\n", f);
+        cluster_file_put_path(f, "http-cert", gateway, "http-cert.pem");
+        cluster_file_put_path(f, "http-key", gateway, "http-key.pem");
+        if (k->secure && k->join == NULL) {
+                cluster_file_put_path(f, "auth", k->here ? k->folder : gateway, "users.json");
+                (void) fputs("join-as = " JOIN_USER "\n", f);
+        }
         (void) fprintf(f, "%.*s", (int) k->settings.lines.size, (const char *) k->settings.lines.data);
         return cluster_file_close(k->s, "rq.conf", f);
 }
@@ -185,19 +188,32 @@ static void say_nodes(const new_cluster *k, const char *folder) {
         }
 }
 
-static void say_secure_steps(const new_cluster *k, const char *folder, bool is_new) {
-        const bool json = k->s->style.form == ROWS_JSON,
-                   is_found = strcmp(folder, PROFILE_DEFAULT_DIR) == 0 && getenv("RQSQL_PROFILE") == NULL &&
-                              getenv("RQLITE_HOST") == NULL;
-        const char *option = is_found ? "" : " --dir ", *value = is_found ? "" : folder;
-        if (!is_new) {
-                say_command(k, "rqctl%s%s install %s", option, value, k->nodes[0].id);
-                return;
-        }
-        say_command(k, "rqctl%s%s install", option, value);
-        (void) fputs(json ? "," : "", k->s->out);
-        say_command(k, "rqctl%s%s database create NAME --owner NAME", option, value);
-        if (json)
+static bool is_found_by_default(const char *folder) {
+        return strcmp(folder, PROFILE_DEFAULT_DIR) == 0 && getenv("RQSQL_PROFILE") == NULL &&
+               getenv("RQLITE_HOST") == NULL;
+}
+
+static void say_rqctl(const new_cluster *k, const char *folder, const char *command, const char *node) {
+        const bool is_found = is_found_by_default(folder);
+        say_command(k, "rqctl%s%s %s%s%s", is_found ? "" : " --dir ", is_found ? "" : folder, command,
+                    node[0] != '\0' ? " " : "", node);
+}
+
+/* Programs get the commands of released versions, with which they start local nodes themselves. */
+static void say_start(const new_cluster *k, const char *folder, bool is_new) {
+        const bool json = k->s->style.form == ROWS_JSON, starts = !json && (k->here || (is_new && k->secure));
+        const bool installs = k->secure || k->has_backups;
+        if (!starts && (k->here || !installs))
+                say_nodes(k, folder);
+        if (starts || installs)
+                say_rqctl(k, folder, starts ? "start" : "install", is_new ? "" : k->nodes[0].id);
+        (void) fputs(json && installs && is_new ? "," : "", k->s->out);
+}
+
+static void say_secure_steps(const new_cluster *k, const char *folder) {
+        const bool is_found = is_found_by_default(folder);
+        say_rqctl(k, folder, "database create NAME --owner NAME", "");
+        if (k->s->style.form == ROWS_JSON)
                 return;
         (void) fprintf(k->s->out, "\nThe password of the user admin is in %s/" ADMIN_PASSWORD_FILE ".\n%s"
                        "To connect as admin from any directory: export RQSQL_PROFILE=%s/" PROFILE_NAME "\n",
@@ -226,11 +242,10 @@ static void say_next(const new_cluster *k, const char *typed_folder, bool is_new
                                "Wrote %s. Keep nodes-ca-key.pem and clients-ca-key.pem in it away from the nodes."
                                "%s\n\n", k->folder, k->secure ? " Next, run:" : "");
         }
-        if (k->here || !k->secure)
-                say_nodes(k, folder);
-        if (k->secure)
-                say_secure_steps(k, folder, is_new);
-        else
+        say_start(k, folder, is_new);
+        if (k->secure && is_new)
+                say_secure_steps(k, folder);
+        else if (!k->secure)
                 say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder, first);
         if (json)
                 (void) fputs("]}\n", out);
@@ -283,21 +298,19 @@ static bool list_urls(new_cluster *k) {
         return true;
 }
 
-static void write_all(new_cluster *k, const char *folder) {
+static bool write_all(new_cluster *k, const char *folder) {
         rq_err r = authority_new(k->folder_fd, "rq nodes CA", "nodes-ca.pem", "nodes-ca-key.pem", &k->nodes_ca);
         if (r == RQ_OK)
                 r = authority_new(k->folder_fd, "rq clients CA", "clients-ca.pem", "clients-ca-key.pem",
                                   &k->clients_ca);
         if (r < 0) {
                 session_error(k->s, "cannot write the CA to %s: %s", folder, rq_err_text(r));
-                return;
+                return false;
         }
-        if (k->secure && !secure_cluster_write(k))
-                return;
-        for (int i = 0; i < k->count; i++)
-                if (!write_node(k, &k->nodes[i]))
-                        return;
-        say_next(k, folder, true);
+        bool ok = !k->secure || secure_cluster_write(k);
+        for (int i = 0; ok && i < k->count; i++)
+                ok = write_node(k, &k->nodes[i]);
+        return ok;
 }
 
 /* --- one more node --------------------------------------------------------------------- */
@@ -404,21 +417,42 @@ void control_add(control *c, int count, char **words) {
         new_cluster_done(&k);
 }
 
+/* init --backup without nodes. */
+static void add_backups(control *c) {
+        RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
+        RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
+        char folder[SHELL_WORD_BYTES];
+        const bool is_default = strcmp(c->folder, PROFILE_DEFAULT_DIR) == 0;
+        if (cluster_members_read(&c->s, c->folder, &members) &&
+            backup_plan_compose(&c->s, c->backup, members.all[0].is_packaged, &text) &&
+            backup_plan_write(&c->s, c->folder, c->backup, rq_buf_bytes(&text)))
+                control_done(c, "Wrote %s/" BACKUP_FILE ". To give it to the nodes, which restart one at a time, run:"
+                             "\n\nrqctl%s%s install", c->folder, is_default ? "" : " --dir ",
+                             is_default ? "" : shell_word(c->folder, folder));
+}
+
 void control_init(control *c, int count, char **words) {
-        new_cluster k = { .s = &c->s, .folder_fd = -1, .secure = c->secure };
-        if (!understand(&k, count, words))
+        RQ_CLEANUP(rq_buf_done) rq_buf backup = {0};
+        new_cluster k = { .s = &c->s, .folder_fd = -1, .secure = c->secure, .has_backups = c->backup != NULL };
+        if (count == 1) {
+                add_backups(c);
+                return;
+        }
+        if (!understand(&k, count, words) || (k.has_backups && !backup_plan_compose(k.s, c->backup, !k.here, &backup)))
                 return;
         if (mkdir(c->folder, 0700) < 0) {
                 session_error(&c->s, "%s: %s (%s another directory with --dir)", c->folder, strerror(errno),
-                              errno == EEXIST ? "to install it, run rqctl install; for a separate cluster, choose"
-                                              : "choose");
+                              errno != EEXIST ? "choose"
+                              : k.has_backups ? "to add backups to it, name no nodes; for a separate cluster, choose"
+                                              : "to install it, run rqctl install; for a separate cluster, choose");
                 return;
         }
         k.folder = realpath(c->folder, NULL);
         k.folder_fd = open(c->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (k.folder == NULL || k.folder_fd < 0)
                 session_error(&c->s, "%s: %s", c->folder, strerror(errno));
-        else if (list_urls(&k))
-                write_all(&k, c->folder);
+        else if (list_urls(&k) && write_all(&k, c->folder) &&
+                 (!k.has_backups || backup_plan_write(k.s, c->folder, c->backup, rq_buf_bytes(&backup))))
+                say_next(&k, c->folder, true);
         new_cluster_done(&k);
 }

@@ -23,6 +23,7 @@ typedef struct new_cluster {
         int count;
         bool here;         /* all of them are on this machine */
         bool secure;       /* the cluster has generated users and a profile */
+        bool has_backups;  /* init has --backup */
         char *folder;      /* as an absolute path */
         int folder_fd;
         authority *nodes_ca, *clients_ca;

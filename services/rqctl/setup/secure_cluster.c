@@ -146,8 +146,12 @@ void secure_cluster_forget_node(session *s, const char *id) {
                 return;
         const char *directory = dirname(real);
         (void) snprintf(path, sizeof path, "%s/%s/install.sh", directory, id);
-        if (access(path, F_OK) < 0)
+        if (access(path, F_OK) < 0) {
+                if (access(dirname(path), F_OK) == 0)
+                        session_warning(s, "%s rejoins at its next start, also by rqctl start. To retire it, run rqctl "
+                                           "stop %s, and delete %s/%s", id, id, directory, id);
                 return;
+        }
         session_warning(s, "%s rejoins at its next start, and still has the data and the passwords. On its machine, "
                            "run systemctl disable --now rq.target, and erase /var/lib/rq and /etc/rq", id);
         (void) snprintf(retired, sizeof retired, "%s/.removed-%s-%lld", directory, id, (long long) time(NULL));

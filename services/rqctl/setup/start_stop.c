@@ -19,7 +19,7 @@ enum { WAIT_DEFAULT_MS = 120000, POLL_MS = 50, REQUEST_MS = 5000 };
 typedef struct choice {
         cluster_members members;
         int count;    /* of the names of nodes */
-        char **names; /* names[-1] is the command, as control_run needs it */
+        char **names;
         bool is_all, has_proxy;
         local_process proxy;
         int lock_fd;  /* on the directory: one start or stop at a time */
@@ -56,7 +56,6 @@ static bool select_named(control *c, int count, char **words, choice *chosen) {
                         names_proxy = true;
                 else
                         chosen->names[chosen->count++] = words[i];
-        chosen->names[chosen->count] = NULL;
         chosen->is_all = count == 1 && !c->leader;
         chosen->has_proxy = (names_proxy || chosen->is_all) && local_process_of_proxy(c->folder, &chosen->proxy);
         if (names_proxy && !chosen->has_proxy) {
@@ -74,20 +73,36 @@ static bool select_named(control *c, int count, char **words, choice *chosen) {
 
 /* --- start ----------------------------------------------------------------------------- */
 
-static bool start_local_nodes(control *c, const choice *chosen) {
-        const uint64_t deadline_us = deadline_of(c);
-        for (const cluster_member *m = chosen->members.all; m < chosen->members.all + chosen->members.count; m++) {
-                local_process p;
-                if (m->is_packaged || !is_selected(chosen, m))
-                        continue;
-                local_process_of_node(m, &p);
-                if (local_process_runs(&p))
-                        continue;
-                control_done(c, "Starting %s. Its log is %s.", m->id, p.log);
-                if (!local_process_start(&c->s, &p, deadline_us))
-                        return false;
+static bool start_local_node(control *c, const cluster_member *node, bool *ret_is_awaited) {
+        local_process p;
+        local_process_of_node(node, &p);
+        /* A site must be able to restart while its uplink is down. */
+        *ret_is_awaited = !node->is_replica || access(p.data, F_OK) < 0;
+        if (local_process_runs(&p))
+                return true;
+        control_done(c, "Starting %s%s. Its log is %s.", node->id,
+                     *ret_is_awaited ? "" : ", without waiting for it to reach the voters", p.log);
+        return local_process_start(&c->s, &p, deadline_of(c));
+}
+
+/* rqctl install does all but start the local ones. */
+static void start_nodes(control *c, const choice *chosen, char *command) {
+        RQ_CLEANUP(rq_freep) char **words = (char **) calloc(chosen->members.count + 2, sizeof *words);
+        int count = 0;
+        if (words == NULL) {
+                session_error(&c->s, "out of memory");
+                return;
         }
-        return true;
+        words[count++] = command;
+        for (cluster_member *m = chosen->members.all; m < chosen->members.all + chosen->members.count; m++) {
+                bool is_awaited = is_selected(chosen, m);
+                if (is_awaited && !m->is_packaged && !start_local_node(c, m, &is_awaited))
+                        return;
+                if (is_awaited)
+                        words[count++] = m->id;
+        }
+        if (count > 1)
+                control_install(c, count, words);
 }
 
 /* Asks a listener of plain HTTP. One with TLS has a certificate that we cannot verify, so it is not awaited. */
@@ -128,10 +143,9 @@ static void start_proxy(control *c, local_process *p) {
 
 void control_start(control *c, int count, char **words) {
         RQ_CLEANUP(choice_done) choice chosen = { .lock_fd = -1 };
-        if (!select_named(c, count, words, &chosen) || !start_local_nodes(c, &chosen))
+        if (!select_named(c, count, words, &chosen))
                 return;
-        if (chosen.is_all || chosen.count > 0)
-                control_install(c, chosen.count + 1, words);
+        start_nodes(c, &chosen, words[0]);
         if (chosen.has_proxy && !c->s.failed && !http_cancelled)
                 start_proxy(c, &chosen.proxy);
 }

@@ -35,19 +35,21 @@ def the_walkthrough(c):
     blocks = [blocks_of("docs/guide/2-cluster.md", "sh")[0] + f"ln -s '{packages}/node_modules' .\n", *blocks_of("docs/regions.md", "sh")]
     c.need(len(blocks) == 7, f"the pages have {len(blocks)} blocks")
     blocks[1] = blocks[1].replace("\nEND\n", "\n" + blocks_of("docs/regions.md", "ini")[0] + "END\n")
-    text = "set -eu\n" + "".join(f"{block}echo '{MARK}'\n" for block in blocks) + "kill $(cat *.pid); wait\n"
-    for port in (4000, 4001, 4011, 4021, 4031):
-        text = text.replace(f"localhost:{port}", f"localhost:{free_port(2)}")
+    text = "set -eu\n" + "".join(f"{block}echo '{MARK}'\n" for block in blocks)
+    ports = {port: free_port(2) for port in (4000, 4001, 4011, 4021, 4031)}
+    for old, new in ports.items():
+        text = text.replace(f"localhost:{old}", f"localhost:{new}")
     with tempfile.TemporaryDirectory(prefix="rqtest-") as directory:
-        os.makedirs(os.path.join(directory, "build"))
-        os.symlink(os.path.dirname(c.args.rqd), os.path.join(directory, "build/bin"))
-        shell = subprocess.Popen(["bash", "-c", text], cwd=directory, env={**os.environ, "HOME": directory, "no_proxy": "*"},
+        env = {**os.environ, "HOME": directory, "no_proxy": "*", "RQ_PROXY_LISTEN": f"localhost:{ports[4000]}",
+               "PATH": os.path.dirname(c.args.rqd) + os.pathsep + os.environ["PATH"]}
+        shell = subprocess.Popen(["bash", "-c", text], cwd=directory, env=env,
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
         try:
             out, _ = shell.communicate(timeout=LONG)
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(shell.pid, signal.SIGKILL)
+            subprocess.run(["rqctl", "stop"], cwd=directory, env=env, capture_output=True, check=False)
     done = out.split(MARK)
     c.check(shell.returncode == 0 and len(done) == len(blocks) + 1, f"all commands succeed: block {len(done)}, {out[-2000:]}")
     for block, printed in zip(blocks, done, strict=False):
