@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import guide_form
 from cases import HERE, arguments, main
 from web_console.console_access import access_management, activity_through_rq_proxy, database_owner, mirrors, new_owner, restricted_users, single_privileges
-from web_console.console_databases import named_databases, the_database_is_named
+from web_console.console_databases import named_databases, the_database_is_named, the_times_of_backups
 from web_console.console_edits import exact_values, failed_commits, lost_answers, tables_made_for_a_load, the_right_cell
 from web_console.console_management import an_owners_database, database_management, many_databases
 from web_console.console_origins import origins_over_plain_http
@@ -527,6 +527,7 @@ if __name__ == "__main__":
     args = parser.parse_args()
     sys.exit(main([sql, hints, texts, schema_forms, new_tables, pages_of_rows, hostile_rows, long_values, changes_of_rows, failed_commits,
                    the_past_of_a_table, changed_rows_of_a_whole_table, undo_of_a_request, tables_made_for_a_load, lost_answers, exact_values, the_right_cell,
-                   named_databases, the_database_is_named, unenforced_foreign_keys, files_are_read_alike, data_in_and_out, activity, cluster, with_an_offline_replica, with_a_witness, without_a_mouse, who_may_only_read,
+                   named_databases, the_database_is_named, the_times_of_backups,
+                   unenforced_foreign_keys, files_are_read_alike, data_in_and_out, activity, cluster, with_an_offline_replica, with_a_witness, without_a_mouse, who_may_only_read,
                    access_management, restricted_users, database_owner, *([new_owner] if guide_form.is_on() else []), single_privileges, activity_through_rq_proxy, mirrors,
                    database_management, an_owners_database, many_databases, turned_off, pages_of_other_sites, origins_over_plain_http, types], BrowserCase, args, lacks))

@@ -124,3 +124,26 @@ def the_database_is_named(c):
     b.one(".notice p", "shop: at least 90 %")
     b.one(".notice p", "n1, n2: ")      # both report the misspelled key
     c.check(len(b.all(".notice p")) == 2, b.text(".notice"))
+
+
+@guide_form.plain
+def the_times_of_backups(c):
+    """A follower shows them too, and keeps them when the leader that made the backup is lost."""
+    work = tempfile.mkdtemp(dir=c.args.dir)
+    config = os.path.join(work, "backup.json")
+    with open(config, "w", encoding="utf-8") as f:
+        json.dump({"type": "file", "interval": "24h", "continuous": True, "sub": {"dir": work, "name": "db.sqlite"}}, f)
+    nodes = c.started(3, ["-auto-backup", config])
+    led(nodes)
+    leader = nodes.leader()
+    b = console_of(c, next(node for node in nodes if node is not leader), page="cluster").browser
+    b.one(".last-backup", "Last verification: 20")
+    shown = re.match(r"Last automatic backup: .*?\. Last verification: .*?\.", b.text(".last-backup"))
+    c.need(shown, b.text(".last-backup"))
+    leader.kill_tree()
+    b.one("td.error", "unreachable")
+    c.check(b.text(".last-backup").startswith(shown[0]), b.text(".last-backup"))
+
+    plain = c.started(1)[0]
+    b.open("http://%s/console/#cluster" % plain.address())
+    b.one(".last-backup", "not configured")

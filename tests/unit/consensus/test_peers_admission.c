@@ -79,13 +79,15 @@ static void test_words_about_turns_are_passed_on(void **state) {
 static void test_words_about_backups_arrive(void **state) {
         world *w = *state;
         const peer_backups word = { .from = w->n[0].id, .to = w->n[1].id, .wanted = true, .able = true,
-                                    .interval_us = 3600, .made_us_ago = 7, .maker = w->n[2].id };
+                                    .interval_us = 3600, .made_us_ago = 7, .maker = w->n[2].id,
+                                    .times = { .made_us = 11, .verified_us = 12 } };
         connect_all(w);
         assert_int_equal(peers_send_backups(w->n[0].peers, &word), RQ_OK);
         RUN_UNTIL(w, w->n[1].backups.from != 0);
         const peer_backups *came = &w->n[1].backups;
         assert_true(came->from == word.from && came->to == word.to && came->wanted && came->able &&
                     came->interval_us == 3600 && came->made_us_ago == 7 && came->maker == word.maker);
+        assert_true(came->times.made_us == 11 && came->times.verified_us == 12);
 }
 
 static void test_alarms_are_asked_for(void **state) {
