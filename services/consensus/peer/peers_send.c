@@ -108,11 +108,11 @@ rq_err peers_send_alarms(peers *p, raft_id to, bool asks, rq_bytes list) {
 
 rq_err peers_send_backups(peers *p, const peer_backups *backups) {
         uint8_t body[PEER_BACKUPS_BYTES], times[LAST_BACKUPS_BYTES];
-        const rq_bytes payload = rq_bytes_of(times, sizeof times);
         if (!is_due(p, backups->to, PEERS_REPORT_BACKUPS))
                 return RQ_OK;
         peer_backups_encode(backups, body);
         last_backups_encode(backups->times, times);
+        const rq_bytes payload = rq_bytes_of(times, sizeof times);
         return send_frame(p, backups->to, PEER_CONTROL, PEER_BACKUPS, rq_bytes_of(body, sizeof body), &payload,
                           backups->times.made_us != 0 || backups->times.verified_us != 0);
 }
