@@ -16,7 +16,6 @@ from machines import HERE, Failure, Machine, run
 PACKAGES = ("curl", "openssh-client", "openssh-server", "tzdata", "sudo", "strace")
 THREE_NODES = ("docs/guide/2-cluster.md", "On three machines")
 MOVE = ("docs/members.md", "Move a single node's data")
-BACKUPS = ("docs/guide/4-backups.md", "On three machines")
 RECOVERY = ("docs/backup.md", "Disaster recovery after losing all machines")
 DATABASES = ("default", "shop", "blog")
 LOCAL = "curl -fsS --unix-socket /run/rq/http.sock http://rq"
@@ -51,12 +50,7 @@ def install(machine, package):
 
 
 def wait_for_cluster(operator):
-    wait(operator, block(THREE_NODES[0], "Check the cluster", "rqctl status"))
-
-
-def set_up_backups(nodes):
-    for node in nodes:
-        types(node, block(*BACKUPS, "install -d"))
+    wait(operator, "rqctl status")
 
 
 def write_everywhere(node, item):
@@ -97,9 +91,8 @@ def delete_by_mistake(node, token):
 
 
 def recover(operator, nodes, when, tally):
-    types(operator, block(*THREE_NODES, "rqctl init").splitlines()[1])
+    types(operator, "rqctl install")
     wait_for_cluster(operator)
-    set_up_backups(nodes)
     wait(nodes[0], block(*RECOVERY, "--list").splitlines()[0] + " | grep -q empty")
     clusters = re.findall(r"Cluster (\w{8}).*?Databases: +([^\r\n]+)", types(nodes[0], block(*RECOVERY, "--list")), re.S)
     tally.check([names for _, names in clusters] == ["default, shop, blog, later", "default (empty)"], f"--list shows {clusters}")
@@ -117,9 +110,8 @@ def follow_the_guide(operator, nodes, package, tally):
     move_to_three_nodes(operator, nodes, tally)
     operator.sh("""cd; set -e; umask 077; rqctl role create reader; rqctl grant reader select --database blog
         rqctl user create reader --role reader --no-password; for t in kept revoked; do rqctl token create reader --expires 1d >$t; done""")
-    set_up_backups(nodes)
     wait(nodes[1], block(*RECOVERY, "--list").splitlines()[0] + " | grep -q Continuous")
-    types(nodes[1], block(*BACKUPS, "backup-now"))
+    types(nodes[1], "rqctl backups now")
     write_everywhere(nodes[1], "after the full backup")
     wanted = state(nodes[2])
     when = delete_by_mistake(nodes[2], operator.sh("cd; cat revoked"))

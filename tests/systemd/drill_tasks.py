@@ -235,7 +235,7 @@ def certificates(d):
 def backups(d):
     """Make automatic backups, of each write, too."""
     for machine in d.machines:
-        d.types(machine, put(block("docs/guide/4-backups.md", "Set up automatic backups", "install -d"), ('"interval": "24h"', '"interval": "5s"')))
+        d.types(machine, put(block("docs/members.md", "Backups", "install -d"), ('"interval": "24h"', '"interval": "5s"')))
         d.ready(machine)
     d.types(d.machines[0], "rqd backup-now -run-dir /run/rq /var/lib/rq")
 

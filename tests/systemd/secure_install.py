@@ -1,4 +1,4 @@
-"""The guide's three commands on machines with a real sshd, what can go wrong with them, and the guide's later steps."""
+"""Three commands on machines with the package and a real sshd, what can go wrong with them, and the guide's later steps."""
 
 import base64
 import json
@@ -8,7 +8,8 @@ from disaster import LOCAL, THREE_NODES, install, network, types, wait, wait_for
 from handbook import block, count, put
 
 USERS = "docs/access.md"
-COMMANDS = block(*THREE_NODES, "rqctl init") + block(USERS, "One database per application", "--owner").splitlines(keepends=True)[0]
+INIT = put(block(*THREE_NODES, "rqctl init").splitlines()[0], (" --backup /srv/backups", ""))
+COMMANDS = INIT + "\nrqctl install\n" + block(USERS, "One database per application", "--owner").splitlines(keepends=True)[0]
 WIKI = "http://localhost:4000/databases/wiki/"
 TRACE = "strace -f --seccomp-bpf -qq -v -s 100000 -e trace=execve -A -o /tmp/executed"
 
@@ -23,7 +24,7 @@ def fingerprint(nodes):
 
 
 def a_failed_check_changes_nothing(operator, nodes, package, tally):
-    operator.sh("cd; " + COMMANDS.splitlines()[0])
+    operator.sh("cd; " + INIT)
     nodes[1].sh("rqsql 'CREATE TABLE precious(x)'")
     before = fingerprint(nodes[:2])
     refuses(operator, tally, "rqctl install", "n2 (10.0.0.2): its node has data", "n3 (10.0.0.3): ssh failed", "No machine was changed")
@@ -77,7 +78,7 @@ def has_the_row(node):
 
 def it_can_be_repeated(operator, nodes, tally):
     before = fingerprint(nodes)
-    operator.sh("cd; rqctl install --replace; " + COMMANDS.splitlines()[0] + " --dir other")
+    operator.sh("cd; rqctl install --replace; " + INIT + " --dir other")
     refuses(operator, tally, "rqctl install --dir other", "original rqctl init", "No machine was changed")
     refuses(operator, tally, "rqctl install --dir other --replace", "needs confirmation", "No machine was changed")
     tally.check(fingerprint(nodes) == before and all(map(has_the_row, nodes)), "a repetition has changed a node")
@@ -158,7 +159,7 @@ def the_password_changes_and_a_node_moves(operator, nodes, tally):
 
 
 def users_are_added_to_a_plain_cluster(operator, tally):
-    types(operator, "rm -r cluster; " + put(COMMANDS.splitlines()[0], (" --secure", "")) + "; rqctl install --replace")
+    types(operator, "rm -r cluster; " + put(INIT, (" --secure", "")) + "; rqctl install --replace")
     anonymous = "RQSQL_PROFILE= rqsql -c cluster/clients-ca.pem -H 10.0.0.3 "
     operator.sh(f"cd; {anonymous} 'CREATE TABLE t AS SELECT 43 x'")
     commands = "".join(block(USERS, "Add users to an open cluster", word) for word in ("--dir new", "join-as", "access enable"))
