@@ -24,7 +24,7 @@ from rqnode import Tally, exit_on_sigterm
 
 OLD_VERSION = "0.1.0"
 OTHER_SYSTEMS = {"Debian-13": "trixie"}
-WITHOUT_PACKAGES = {"copy", "guide"}
+WITHOUT_PACKAGES = {"guide", "copy", "backups"}
 TOOLS = ("mmdebstrap", "systemd-nspawn", "ip", "lintian", "rpmbuild", "rpmlint", "dpkg-deb")
 
 
@@ -135,8 +135,8 @@ def one_file(args, work):
 
 
 def run_without_packages(args, wanted, tally, work):
-    import copied_install, disaster, guide
-    for name, part in (("guide", guide), ("copy", copied_install)):
+    import backup_setup, copied_install, disaster, guide
+    for name, part in (("guide", guide), ("copy", copied_install), ("backups", backup_setup)):
         if name in wanted:
             part.test(tree_with(args, (*disaster.PACKAGES, "python3")), tempfile.mkdtemp(prefix="", dir=work), one_file(args, work), tally)
 
@@ -197,7 +197,7 @@ def main():
     parser.add_argument("--build", default=os.path.join(ROOT, "build-package"), help="build folder of the packages")
     parser.add_argument("--trees", default=os.path.join(ROOT, "build-trees"), help="where Debian trees are kept between runs")
     parser.add_argument("--old", help="commit to build as the version before")
-    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,disaster,secure,switch,copy,guide; the last two need no packages")
+    parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,disaster,secure,switch,guide,copy,backups; the last three need no packages")
     parser.add_argument("--program", help="the one file (default: build it with packaging/one-file --quick)")
     parser.add_argument("--long", action="store_true", help="also run node, packages and cluster on the other systems")
     parser.add_argument("--system", choices=OTHER_SYSTEMS, help="run node, packages and cluster on this system instead of the host's")
