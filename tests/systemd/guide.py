@@ -6,7 +6,8 @@ from copied_install import has
 from disaster import THREE_NODES, network, types, wait_for_cluster
 from handbook import block, count
 
-APPLICATION, BACKUPS = "docs/guide/3-application.md", "docs/guide/4-backups.md"
+APPLICATION = "docs/guide/3-application.md"
+BACKUPS = "docs/guide/4-backups.md"
 STEPS = ((THREE_NODES[0], "2. Create a secure cluster", "rqd links"), (*THREE_NODES, "rqctl init"),
          (APPLICATION, "Create a database and a token", "--save-token"), (APPLICATION, "Run an application", "shop.py"),
          (APPLICATION, "Test failover", "--leader"), (BACKUPS, "Test a restore", "backups restore"))
