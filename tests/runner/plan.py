@@ -10,6 +10,7 @@ from job import ROOT, Job
 TIERS = ("quick", "default", "full", "long")    # each includes the suites of those before it
 # The build under test, which suites call "programs", and its directory.
 PROGRAMS = {"quick": ("checked", "build-check"), "default": ("quickstart", "build"), "full": ("release", "build-package"), "long": ("release", "build-package")}
+ONE_FILE = "build-package/one-file/links/rqd"    # made by the build "one file"
 LONG_LIMIT_SECONDS = 4 * 3600
 REST = "rest"    # the part of --long that has the suites without a key `part`. They run as with --full
 
@@ -62,12 +63,29 @@ def guide_forms(row: dict[str, Any]) -> list[dict[str, Any]]:
     return [row | {key: row[key] + " --guide" for key in ("run", "long") if key in row}, plain]
 
 
+def one_file_forms(row: dict[str, Any]) -> list[dict[str, Any]]:
+    """The suite's run against the one file, which --long does not extend."""
+    tier = row.get("one_file", "long" if row.get("tier", "default") in ("quick", "default") else "never")
+    if tier == "never" or "{rqd}" not in row["run"]:
+        return []
+    form = {key: row[key] for key in row if key not in ("long", "named", "proxy", "plain")}
+    return [form | {"name": row["name"] + " (one file)", "tier": tier, "part": "one-file",
+                    "run": row["run"].replace("{rqd}", ONE_FILE) + " --guide" * ("plain" in row),
+                    "needs": ["one file" if name == "programs" else name for name in row.get("needs", ["programs", "packages"])]}]
+
+
 def read_suites() -> dict[str, Any]:
     with open(ROOT / "tests/suites.toml", "rb") as f:
         table = tomllib.load(f)
-    table["suite"] += [form(row) for key, form in (("named", named_form), ("proxy", proxy_form)) for row in table["suite"] if key in row]
+    one_file = [form for row in table["suite"] for form in one_file_forms(row)]
+    table["suite"] += [form(row) for key, form in (("named", named_form), ("proxy", proxy_form)) for row in table["suite"] if key in row] + one_file
     table["suite"] = [form for row in table["suite"] for form in (guide_forms(row) if "plain" in row else [row])]
     return table
+
+
+def is_named(row: dict[str, Any], name: str) -> bool:
+    """The one file takes minutes to build, so a name must ask for it."""
+    return name in row["name"].lower() and ("one file" in name or not row["name"].endswith(" (one file)"))
 
 
 def command_of(row: dict[str, Any], wanted: Selection) -> str:
@@ -83,7 +101,7 @@ def jobs_for(table: dict[str, Any], wanted: Selection) -> list[Job]:
     jobs = []
 
     def add(row: dict[str, Any], command: list[str], needs: list[str], is_suite: bool) -> None:
-        as_full = known.get(("full", row["name"])) if wanted.tier == "long" else None
+        as_full = known.get(("full", row["name"].removesuffix(" (one file)"))) if wanted.is_thorough else None
         job = Job(row, command, needs, known.get((wanted.times_tier, row["name"]), as_full or times.UNKNOWN), is_suite)
         job.alone &= not wanted.is_sampled
         job.background &= wanted.is_sampled
@@ -93,7 +111,7 @@ def jobs_for(table: dict[str, Any], wanted: Selection) -> list[Job]:
         jobs.append(job)
 
     for row in table["suite"]:
-        if wanted.reaches(row) and (not wanted.names or any(name.lower() in row["name"].lower() for name in wanted.names)):
+        if wanted.reaches(row) and (not wanted.names or any(is_named(row, name.lower()) for name in wanted.names)):
             words = shlex.split(command_of(row, wanted).format(rqd=directory + "/bin/rqd", seed=wanted.seed))
             needs = row.get("needs", ["programs", "packages"]) + ([] if wanted.is_sampled else row.get("whole_needs", []))
             add(row, ["python3", *words] if words[0].endswith(".py") else words, [programs if name == "programs" else name for name in needs], True)

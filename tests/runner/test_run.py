@@ -72,7 +72,7 @@ def named_forms():
 def real_table():
     table = plan.read_suites()
     rows = table["build"] + table["suite"]
-    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "proxy", "plain", "long", "part", "needs", "whole_needs", "parallel",
+    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "proxy", "plain", "one_file", "long", "part", "needs", "whole_needs", "parallel",
                                                       "background", "alone", "fills", "apart", "outside"}
     expect("suites.toml has only known keys", not unknown, unknown)
     expect("names are unique", len({row["name"] for row in rows}) == len(rows), len(rows))
