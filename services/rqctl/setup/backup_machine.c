@@ -45,7 +45,7 @@ static const char remove_probe[] = "as_service rm -f \"$probe\"\n";
 
 /* The copy may be the last one of an older key. The record is written last, so an interrupted run repeats. */
 static const char install[] =
-        "if [ -n \"$(ls -A $to)\" ]; then cp -a $to \"$(mktemp -d $to.before-$(date +%Y%m%d-%H%M%S)-XXX)\"; fi\n"
+        "if [ -n \"$(ls -A $to)\" ]; then cp -aT $to \"$(mktemp -d $to.before-$(date +%Y%m%d-%H%M%S)-XXX)\"; fi\n"
         "place() { install -m 0600 \"./$1\" $to/.new; mv $to/.new \"$to/$1\"; }\n"
         "for file in *; do [ \"$file\" = backup.json ] || place \"$file\"; done\n"
         "rqd --check-config -auto-backup \"$copy/backup.json\" \"$copy\" >/dev/null || exit 15\n"

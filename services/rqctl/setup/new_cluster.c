@@ -426,8 +426,8 @@ static void add_backups(control *c) {
         if (cluster_members_read(&c->s, c->folder, &members) &&
             backup_plan_compose(&c->s, c->backup, members.all[0].is_packaged, &text) &&
             backup_plan_write(&c->s, c->folder, c->backup, rq_buf_bytes(&text)))
-                control_done(c, "Wrote %s/" BACKUP_FILE ". To give it to the nodes, which restart one at a time, run:"
-                             "\n\nrqctl%s%s install", c->folder, is_default ? "" : " --dir ",
+                control_done(c, "Wrote %s/" BACKUP_FILE ". To give it to the nodes, which restart one at a time, run "
+                             "rqctl%s%s install", c->folder, is_default ? "" : " --dir ",
                              is_default ? "" : shell_word(c->folder, folder));
 }
 
