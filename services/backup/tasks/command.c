@@ -60,11 +60,11 @@ static rq_err verify_continuous(task *t, const char *chain) {
 }
 
 /* Only a verification of the running cluster's newest backups appears in its status. */
-static void record_verification(task *t, const char *cluster) {
+static void record_verification(task *t, const char *verified) {
         RQ_CLEANUP(rq_buf_done) rq_buf why = {0}, warning = {0};
         const char *own = task_text(t, "own_cluster");
         service_answer answer;
-        if (t->node == NULL || task_text(t, "from") != NULL || own == NULL || !chain_id_is_of(cluster, own) ||
+        if (t->node == NULL || task_text(t, "from") != NULL || own == NULL || !chain_id_is_of(verified, own) ||
             service_call(t->node, IPC_BACKUP_VERIFIED, &answer, &why) >= 0)
                 return;
         (void) rq_buf_printf(&warning, "rqctl status will not show this verification: %.*s", (int) why.size,

@@ -515,7 +515,7 @@ static const row rows[] = {
           "see journalctl -t rq-backup -p warning on the node responsible for backups", .judge = backups_late,
           .of_cluster = true },
         { "backup_unproven", "the last automatic backup failed verification",
-          "see journalctl -t rq-backup -p err. If a database is damaged, restore it; otherwise run rqd backup-now",
+          "see journalctl -t rq-backup -p err. If a database is damaged, restore it; otherwise run rqctl backups now",
           .judge = backup_unproven },
         { "not_ready", "this node is not ready",
           "see journalctl -p warning -t rq-consensus -t rq-store -t rq-gateway", .judge = not_ready,
@@ -559,7 +559,7 @@ static const row rows[] = {
           .detail = "This concerns -http-ca-cert, -node-ca-cert and intermediate certificates. The alarm can become "
                     "critical" },
         { "backup_failed", "the last automatic backup failed",
-          "it is retried automatically; run rqd backup-now to retry now", .judge = backup_failed,
+          "it is retried automatically; run rqctl backups now to retry at once", .judge = backup_failed,
           .level = RQ_HEALTH_WARNING },
         { "config_misspelled", "a key in a configuration file is misspelled, and has no effect",
           "correct or remove the key, and reload the service: systemctl reload rq-backup, rq-cdc or rq-discovery",

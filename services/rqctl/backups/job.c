@@ -69,6 +69,8 @@ void job_read_status(backup_job *j) {
                                 TEXT_OF(document_text(document_find(r.root, "store.raft"), "cluster_id")));
                 (void) snprintf(j->leader, sizeof j->leader, "%.*s",
                                 TEXT_OF(document_text(document_find(r.root, "store.leader"), "node_id")));
+                if (j->cluster[strspn(j->cluster, "0-")] == '\0') /* the node is in no cluster yet */
+                        j->cluster[0] = '\0';
                 j->is_continuous = document_find(r.root, "auto_backups.continuous") != NULL;
         }
         http->timeout_ms = timeout_ms;
