@@ -12,6 +12,9 @@
 #include "restore/proof.h"
 #include "tasks/task.h"
 #include "upload/service_call.h"
+#include "upload/uploader.h"
+
+enum { NOW_ATTEMPTS_MAX = 3 };
 
 static rq_err list(task *t) {
         json_t *clusters = NULL;
@@ -20,18 +23,6 @@ static rq_err list(task *t) {
                                                  &t->problem);
         task_put(t, "clusters", clusters);
         return r;
-}
-
-static rq_err back_up_now(task *t) {
-        service_answer answer;
-        if (t->node == NULL || rq_config_string(t->node, "auto-backup")[0] == '\0')
-                return rq_buf_printf(&t->problem, TASK_NOT_CONFIGURED) ?: RQ_ECONFIG;
-        const rq_err r = service_call(t->node, IPC_BACKUP_NOW, &answer, &t->problem);
-        if (r < 0)
-                return r;
-        task_put(t, "destination", json_string_nocheck(answer.destination));
-        task_put(t, "bytes", json_integer((json_int_t) answer.bytes));
-        return RQ_OK;
 }
 
 static rq_err verify_full(task *t, const char *key) {
@@ -93,6 +84,46 @@ static rq_err verify(task *t) {
         task_put(t, "cluster", json_string(choice.cluster->id));
         record_verification(t, choice.cluster->id);
         return RQ_OK;
+}
+
+/* A restart or a reload of the service interrupts a backup. */
+static rq_err request_backup(task *t, service_answer *ret_answer) {
+        for (int attempt = 1;; attempt++) {
+                const rq_err r = service_call(t->node, IPC_BACKUP_NOW, ret_answer, &t->problem);
+                if (r >= 0 || attempt == NOW_ATTEMPTS_MAX ||
+                    (r != RQ_EPIPE && strstr((const char *) t->problem.data ?: "", UPLOADER_INTERRUPTED) == NULL))
+                        return r;
+                t->problem.size = 0;
+        }
+}
+
+/* The service verifies it too, but doesn't report the result to the caller. */
+static rq_err verify_new_backup(task *t) {
+        const choice_request request = { .cluster = task_text(t, "own_cluster"), .scratch = t->scratch };
+        RQ_CLEANUP(rq_buf_done) rq_buf ignored = {0};
+        backup_choice choice;
+        const rq_err r = task_read_inventory(t) ?: backup_choose(&t->inventory, &request, &choice, &ignored,
+                                                                 &t->problem);
+        if (r < 0)
+                return r;
+        if (choice.full == NULL)
+                return rq_buf_printf(&t->problem, "the destination does not list it") ?: RQ_ENOENT;
+        return verify_full(t, choice.full->key);
+}
+
+static rq_err back_up_now(task *t) {
+        service_answer answer;
+        rq_err r = t->node != NULL ? task_open(t) : RQ_EINVAL;
+        if (r >= 0)
+                r = request_backup(t, &answer);
+        if (r < 0)
+                return r;
+        task_put(t, "destination", json_string_nocheck(answer.destination));
+        task_put(t, "bytes", json_integer((json_int_t) answer.bytes));
+        if (t->verifies && (r = verify_new_backup(t)) < 0)
+                (void) rq_buf_printf(&t->problem, ". So the backup to %s was made, but is not verified",
+                                     answer.destination);
+        return r;
 }
 
 static const struct { const char *name; rq_err (*run)(task *t); } tasks[] = {

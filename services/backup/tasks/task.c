@@ -55,26 +55,29 @@ static rq_err make_directory(task *t) {
 }
 
 /* A file for -auto-restore is no valid configuration of backups. */
-static bool is_continuous(const char *file) {
+static void read_switches(task *t, const char *file) {
         RQ_CLEANUP(rq_buf_done) rq_buf ignored = {0};
         backup_config *config = NULL;
-        const bool continuous = backup_config_read(file, &config, &ignored) >= 0 && config->continuous;
+        if (backup_config_read(file, &config, &ignored) < 0)
+                return;
+        t->is_continuous = config->continuous;
+        t->verifies = config->verify;
         (void) backup_config_free(config);
-        return continuous;
 }
 
 rq_err task_open(task *t) {
         RQ_CLEANUP(rq_buf_done) rq_buf destination = {0};
         const char *file = task_text(t, "from") ?: t->node != NULL ? rq_config_string(t->node, "auto-backup") : "";
         if (file[0] == '\0')
-                return rq_buf_printf(&t->problem, TASK_NOT_CONFIGURED) ?: RQ_ECONFIG;
+                return rq_buf_printf(&t->problem, "automatic backups are not configured. Run rqctl init --backup "
+                                                  "DESTINATION, and then rqctl start") ?: RQ_ECONFIG;
         rq_err r = make_directory(t);
         if (r >= 0)
                 r = restore_config_read("the backup configuration", file, &t->config, &t->problem);
         if (r < 0)
                 return r;
         const backup_target *target = &t->config->target;
-        t->is_continuous = is_continuous(file);
+        read_switches(t, file);
         t->source = (fetch_source) { .place = &target->place, .key = target->key,
                                      .key_file = target->encryption_key_file };
         task_warn(t, target->warning);

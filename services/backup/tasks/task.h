@@ -9,15 +9,12 @@
 #include "config/config.h"
 #include "location/choice.h"
 
-#define TASK_NOT_CONFIGURED                                                                                            \
-        "automatic backups are not configured. Run rqctl init --backup DESTINATION, and then rqctl start"
-
 typedef struct task {
         json_t *request, *response;
         rq_buf problem;
         rq_config *node;          /* NULL: no node's flags were given */
         restore_config *config;
-        bool is_continuous;
+        bool is_continuous, verifies; /* as configured */
         fetch_source source;
         inventory inventory;
         char directory[PATH_MAX]; /* private and temporary; "": not created */

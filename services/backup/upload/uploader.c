@@ -425,9 +425,7 @@ uploader *uploader_free(uploader *u) {
         if (u == NULL)
                 return NULL;
         for (size_t i = 0; i < u->waiter_count; i++)
-                u->waiters[i].done(u->waiters[i].arg, u->waiters[i].waiter,
-                                   "interrupted by a shutdown or a configuration reload of rq-backup",
-                                   u->destination, 0);
+                u->waiters[i].done(u->waiters[i].arg, u->waiters[i].waiter, UPLOADER_INTERRUPTED, u->destination, 0);
         (void) transfer_free(u->transfer);
         (void) node_link_free(u->node);
         if (u->wake.event != NULL)

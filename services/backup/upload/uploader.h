@@ -32,6 +32,8 @@ rq_err uploader_new(const uploader_options *options, uploader **ret_uploader);
 uploader *uploader_free(uploader *u);
 void uploader_stop(uploader *u); /* what is under way ends soon; only uploader_free() may follow */
 
+#define UPLOADER_INTERRUPTED "interrupted by a shutdown or a configuration reload of rq-backup"
+
 /* At once, also on a node that doesn't lead, and if nothing has changed. done is called once; why: NULL: it succeeded.
  * Errors: RQ_EFULL (too many wait). */
 typedef void uploader_done(void *arg, uint64_t waiter, const char *why, const char *where, uint64_t bytes);

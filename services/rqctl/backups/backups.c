@@ -89,8 +89,9 @@ void control_backups_now(control *c, int count, char **words) {
         (void) count, (void) words;
         (void) job_mark_log(&j, false); /* so that the status names a living leader */
         if (run(&j, "now"))
-                control_done(c, "Backed up all databases to %.*s (%s).",
-                             TEXT_OF(document_text(j.result, "destination")), size_text(job_number(&j, "bytes"), size));
+                control_done(c, "Backed up all databases to %.*s (%s)%s.",
+                             TEXT_OF(document_text(j.result, "destination")), size_text(job_number(&j, "bytes"), size),
+                             json_member(j.result, "full") != NULL ? ", and verified the backup" : "");
 }
 
 void control_backups_verify(control *c, int count, char **words) {

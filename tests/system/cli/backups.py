@@ -167,7 +167,7 @@ def without_backups(c):
 def full_backups_only(c):
     c.start(1, continuous=False, verify=False)
     c.shop()
-    c.expect(0, "Backed up all databases", "rqctl backups now")
+    c.check("verified" not in c.expect(0, "Backed up all databases", "rqctl backups now"), "verification is off")
     c.expect(0, "Last verification of a backup: none", "rqctl status")
     c.sql("shop", "DELETE FROM orders")
     name = json.loads(c.expect(0, "", "rqctl --json backups"))["clusters"][0]["full"][-1]["object"]
@@ -189,7 +189,7 @@ def full_backups_only(c):
 def failover_and_restart(c):
     c.start(3)
     c.shop()
-    c.expect(0, "", "rqctl backups now")
+    c.expect(0, "and verified the backup", "rqctl backups now")
     c.expect(0, "Verified the continuous backup", "rqctl backups verify")
     wait_for("all nodes report the same times", 30, c.agreed_times)
     c.sql("shop", "INSERT INTO orders(item) VALUES('sugar')")

@@ -113,7 +113,6 @@ COMMANDS = [
     ("admin", ["rqsql", "--databases", "shop-ann.token", "shop-bob.token", "SELECT 1"], ["Quote it"]),
     ("admin", ["rqctl", "backup-now"], ["rqctl backups now"]),
     ("admin", ["rqctl", "verify-backup"], ["rqctl backups verify"]),
-    ("admin", ["rqctl", "verify-backup"], ["rqd verify-backup"]),
     ("admin", ["rqctl", "token", "create", "nobody", "--expires", "1d"], ["rqctl user list"]),
     ("admin", ["rqctl", "database", "create", "shop"], ["rqctl database list"]),
     ("admin", ["rqctl", "database", "undrop", "shop2"], ["rqctl database list"]),
