@@ -64,7 +64,7 @@ static void record_verification(task *t, const char *verified) {
 }
 
 static rq_err verify(task *t) {
-        backup_choice choice;
+        backup_choice choice = {0};
         bool is_current;
         rq_err r = task_open(t);
         if (r >= 0 && task_text(t, "object") != NULL)
@@ -101,7 +101,7 @@ static rq_err request_backup(task *t, service_answer *ret_answer) {
 static rq_err verify_new_backup(task *t) {
         const choice_request request = { .cluster = task_text(t, "own_cluster"), .scratch = t->scratch };
         RQ_CLEANUP(rq_buf_done) rq_buf ignored = {0};
-        backup_choice choice;
+        backup_choice choice = {0};
         const rq_err r = task_read_inventory(t) ?: backup_choose(&t->inventory, &request, &choice, &ignored,
                                                                  &t->problem);
         if (r < 0)
