@@ -25,7 +25,7 @@ def the_units_are_the_same(packaged, copied, tally):
     theirs = files_of(packaged, "dpkg -L rq-server rq-proxy | grep -E '^/(usr/lib|etc/needrestart)/'")
     different = [path for path in {*ours, *theirs} if ours.get(path) != theirs.get(path)]
     tally.check(len(theirs) > 30 and not different, f"of the packages' {len(theirs)} files, these differ from the copied ones: {different}")
-    users = "getent passwd | grep ^rq | cut -d: -f1,5-; getent group rq | cut -d: -f4; stat -c '%n %a %U %G' /run/rq /var/lib/rq/* /etc/rq /etc/rq-proxy"
+    users = "getent passwd | grep ^rq | cut -d: -f1,5-; getent group rq | cut -d: -f4; stat -c '%n %a %U %G' /run/rq /var/lib/rq/[cgrs]* /etc/rq*"
     tally.check(sorted(packaged.sh(users).splitlines()) == sorted(copied.sh(users).splitlines()), f"{packaged.sh(users)}\nbut\n{copied.sh(users)}")
 
 

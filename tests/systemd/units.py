@@ -138,7 +138,8 @@ def run_without_packages(args, wanted, tally, work):
     import backup_setup, copied_install, disaster, guide
     for name, part in (("guide", guide), ("copy", copied_install), ("backups", backup_setup)):
         if name in wanted:
-            part.test(tree_with(args, (*disaster.PACKAGES, "python3")), tempfile.mkdtemp(prefix="", dir=work), one_file(args, work), tally)
+            tree = tree_with(args, (*disaster.PACKAGES, "python3"), OTHER_SYSTEMS.get(args.system, ""))
+            part.test(tree, tempfile.mkdtemp(prefix="", dir=work), one_file(args, work), tally)
 
 
 def run_all(args, tally, work):
@@ -200,7 +201,7 @@ def main():
     parser.add_argument("--only", help="of lint,node,proxy,systems,packages,cluster,disaster,secure,switch,guide,copy,backups; the last three need no packages")
     parser.add_argument("--program", help="the one file (default: build it with packaging/one-file --quick)")
     parser.add_argument("--long", action="store_true", help="also run node, packages and cluster on the other systems")
-    parser.add_argument("--system", choices=OTHER_SYSTEMS, help="run node, packages and cluster on this system instead of the host's")
+    parser.add_argument("--system", choices=OTHER_SYSTEMS, help="run node, packages, cluster, guide, copy and backups on this system instead of the host's")
     parser.add_argument("--built", action="store_true", help="test the packages that --build-only has made")
     parser.add_argument("--build-only", action="store_true", help="build the packages, and test nothing")
     parser.add_argument("--step", help="of node: only steps with one of these in their name")

@@ -203,7 +203,7 @@ static void run(installation *job, int count, char **names) {
 void control_install(control *c, int count, char **words) {
         installation job = { .c = c };
         if (cluster_members_read(&c->s, c->folder, &job.members)) {
-                job.nodes = (const cluster_member **) calloc(job.members.count, sizeof *job.nodes);
+                job.nodes = (const cluster_member **) calloc(job.members.count, sizeof(const cluster_member *));
                 job.machines = calloc(job.members.count, sizeof *job.machines);
                 if (job.nodes == NULL || job.machines == NULL)
                         session_error(&c->s, "out of memory");
