@@ -2145,7 +2145,7 @@ paths:
       requestBody: {$ref: '#/components/requestBodies/File'}
       responses:
         '200':
-          description: The result of the last statement, or the number of rows
+          description: The result of the last statement, or the number of rows. `X-Rq-Index` is the log entry that completed the load
           content:
             application/json:
               schema:

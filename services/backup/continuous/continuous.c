@@ -25,6 +25,8 @@ enum {
         RETRY_US        = 5 * 1000 * 1000,
         BASE_RETRY_US   = 300 * 1000 * 1000,
         FOLLOW_US       = 60 * 1000 * 1000,       /* between two looks of a node that doesn't lead */
+        AUDIT_US        = 10 * 1000 * 1000,       /* between two checks that the base copy is still stored */
+        IDLE_AUDIT_US   = 300 * 1000 * 1000,      /* the same while nothing is written: each is a billed request */
         EXTENSIONS_ID   = 1,                      /* of the two requests for the store's status */
         SIZES_ID        = 2,
         REMOVED_AT_ONCE = 200,                    /* objects */
@@ -68,6 +70,7 @@ struct continuous {
         schedule bases;          /* when the base copy is too old */
         uint64_t base_after_us;  /* a further base copy has failed: none before */
         uint64_t base_count, segment_count, gap_count, removed_count;
+        uint64_t audited_us;     /* when the last check of the base copy began */
         rq_buf extensions;       /* that rq-store has loaded, one per line, */
         bool knows_extensions;   /* once it has said so */
         char problem[256];       /* the last one; "": none since */
@@ -186,7 +189,7 @@ static void list_extensions(continuous *c) {
 static void ship_behind(continuous *c, uint64_t index, uint64_t term) {
         c->stored_index = index;
         c->taken_bytes = 0;
-        enter(c, PHASE_SHIPPING, 0);
+        enter(c, PHASE_SHIPPING, AUDIT_US);
         segment_upload_begin(c->segments, &c->id, index, term);
         ask_for_log(c, index + 1, term);
         say_shipped(c, 0);
@@ -269,7 +272,62 @@ static void look_anew(continuous *c) {
         worker_add(c->log_worker, &l->work);
 }
 
-static void on_timer(void *arg) { look_anew(arg); }
+/* --- is the base copy still there? Segments are stored just as well in an emptied bucket or directory. -- */
+
+typedef struct audit {
+        work work;
+        continuous *c;
+        uint64_t look;
+        chain_name base;
+        chain_end found;
+} audit;
+
+static rq_err run_audit(work *w, object_store *store, rq_buf *problem) {
+        audit *a = (audit *) w;
+        return chain_look_base(&(chain_source) { .store = store, .key = a->c->o.key }, a->base.chain, &a->found,
+                               problem);
+}
+
+/* An error says nothing about the copy, and the next segment reports it. */
+static void on_audited(work *w) {
+        audit *a = (audit *) w;
+        continuous *c = a->c;
+        const bool is_current = a->look == c->look && c->phase == PHASE_SHIPPING;
+        if (is_current && w->err >= 0 && (!a->found.has_base || a->found.base.last < a->base.last)) {
+                c->gap_count++;
+                (void) snprintf(c->problem, sizeof c->problem, "the base backup of entry %" PRIu64 " has disappeared "
+                                "from the destination", a->base.last);
+                rq_log_event(LOG_ERR, RQ_MSG_BACKUP_FAILED, "Continuous backup: %s. Earlier points in time may be "
+                             "lost. Continuing with what is stored, or with a new base backup", c->problem);
+                look_anew(c);
+        } else if (is_current) {
+                rq_timer_set(&c->timer, AUDIT_US);
+        }
+        free(a);
+}
+
+static void audit_if_due(continuous *c) {
+        const uint64_t now_us = rq_clock_mono_us();
+        const bool is_due = c->stored_at_us > c->audited_us || now_us - c->audited_us >= IDLE_AUDIT_US;
+        audit *a = is_due ? calloc(1, sizeof *a) : NULL;
+        if (a == NULL) {
+                rq_timer_set(&c->timer, AUDIT_US);
+                return;
+        }
+        *a = (audit) { .work = { .run = run_audit, .done = on_audited }, .c = c, .look = c->look,
+                       .base = c->chain.base };
+        (void) snprintf(a->base.chain, sizeof a->base.chain, "%s", c->id.text);
+        c->audited_us = now_us;
+        worker_add(c->log_worker, &a->work);
+}
+
+static void on_timer(void *arg) {
+        continuous *c = arg;
+        if (c->phase == PHASE_SHIPPING)
+                audit_if_due(c);
+        else
+                look_anew(c);
+}
 
 /* --- what isn't kept any longer ------------------------------------------------------ */
 

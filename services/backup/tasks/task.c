@@ -130,9 +130,20 @@ static rq_err find_end(task *t, const char *cluster, chain_name *ret_last) {
         return r;
 }
 
+/* Whether the cluster has moved on to another key than the configuration's. Its archive then never catches up. */
+static bool has_changed_key(const inventory *v, const char *cluster) {
+        const chain_name *newest = NULL;
+        for (const chain_name *base = v->bases; base < v->bases + v->base_count; base++)
+                if (chain_id_is_of(base->chain, cluster) && (newest == NULL || base->last > newest->last))
+                        newest = base;
+        return newest != NULL && !inventory_can_decrypt(v, newest);
+}
+
 static rq_err await_archive(task *t, const char *cluster, bool *ret_is_current) {
         const moment_target target = task_target(t);
-        const uint64_t reach = task_number(t, "reach"), deadline_us = rq_clock_mono_us() + task_number(t, "wait_us");
+        const bool is_retired = task_text(t, "from") != NULL && has_changed_key(&t->inventory, cluster);
+        const uint64_t reach = task_number(t, "reach"),
+                       deadline_us = rq_clock_mono_us() + (is_retired ? 0 : task_number(t, "wait_us"));
         for (uint64_t pause_us = FIRST_PAUSE_US;; pause_us += pause_us < LAST_PAUSE_US ? FIRST_PAUSE_US : 0) {
                 chain_name last;
                 const rq_err r = find_end(t, cluster, &last);
@@ -146,10 +157,11 @@ static rq_err await_archive(task *t, const char *cluster, bool *ret_is_current) 
                         return task_read_inventory(t);
                 if (is_late) {
                         (void) rq_buf_printf(&t->problem, "the continuous backup in %s ends at entry %" PRIu64 ", and "
-                                             "lacks the writes up to entry %" PRIu64 ". rqctl status shows why. To "
-                                             "wait longer, pass --wait",
+                                             "lacks the writes up to entry %" PRIu64 ". %s",
                                              json_string_value(json_object_get(t->response, "destination")),
-                                             last.last, reach);
+                                             last.last, reach,
+                                             is_retired ? "Those need another \"encryption_key_file\""
+                                                        : "rqctl status shows why. To wait longer, pass --wait");
                         if (last.last > 0 && task_text(t, "database") != NULL)
                                 (void) rq_buf_printf(&t->problem, "; to restore what it has, --to-index %" PRIu64,
                                                      last.last);

@@ -190,8 +190,19 @@ static int backup_unproven(const alarm_facts *f, char text[static ALARM_TEXT_BYT
         return of_backups(f, "auto_backups.last_proof_error", "failed verification", RQ_HEALTH_CRITICAL, text);
 }
 
+/* The error of the continuous backup stays until the next write is archived, so it is stale if no write waits. */
+static bool is_archive_held_up(const alarm_facts *f) {
+        const char *state = json_string_value(json_find(f->backup, "auto_backups.continuous.state")) ?: "following";
+        return strcmp(state, "shipping") == 0
+                       ? json_integer_value(json_find(f->backup, "auto_backups.continuous.behind_entries")) > 0
+                       : strcmp(state, "following") != 0 && strcmp(state, "away") != 0;
+}
+
 static int backup_failed(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
-        return of_backups(f, "auto_backups.last_error", "failed", RQ_HEALTH_WARNING, text);
+        const int level = of_backups(f, "auto_backups.last_error", "failed", RQ_HEALTH_WARNING, text);
+        if (level != RQ_HEALTH_OK || !is_archive_held_up(f))
+                return level;
+        return of_backups(f, "auto_backups.continuous.error", "of the log failed", RQ_HEALTH_WARNING, text);
 }
 
 /* The log's disk and that of the database are one, or two. */

@@ -192,9 +192,9 @@ static void answer_results(load *l, rq_bytes results) {
                 tally_failure(l->client, ERROR_UNCLASSIFIED);
                 audit_failure(l->client->conn);
         }
-        http_conn *conn = leave_client(l);
-        const http_head head = { .status = 200, .content_type = API_JSON, .served_by = true };
-        http_answer(conn, &head, results, rq_bytes_of(tail, n));
+        const http_head head = { .status = 200, .content_type = API_JSON, .served_by = true,
+                                 .index = l->client->op->done_index };
+        http_answer(leave_client(l), &head, results, rq_bytes_of(tail, n));
 }
 
 /* Moves the store's warnings from the results to the other warnings of the request. */

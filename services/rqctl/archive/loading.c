@@ -35,6 +35,7 @@ static bool perform(loading *l, const http_request *request) {
                 session_refused(s, &answer, true);
                 return false;
         }
+        l->index = request->upload != NULL ? answer.index : l->index;
         for (size_t i = 0; request->upload != NULL && i < answer.warning_count; i++)
                 session_warning(s, "database %s: %s", l->current->name, answer.warnings[i]);
         if (answer.body.size > 0 && answer_tree_read(&tree, &answer.body, JSON_NO_BLOBS, &root) < 0) {

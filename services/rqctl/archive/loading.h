@@ -12,6 +12,7 @@ typedef struct loading {
         archive_file file;
         reply existing;                  /* GET /databases, from before the first load */
         const archive_database *current;
+        uint64_t index;                  /* of the entry that completed the last load; 0: the node did not say */
         bool is_uncertain;               /* the request that failed last may have taken effect */
         bool gives_up;                   /* further requests would fail, too */
 } loading;

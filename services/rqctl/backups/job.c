@@ -229,6 +229,10 @@ static void report_error(session *s, rq_bytes text) {
                      after = found != NULL ? before + strlen(of_rqd) : text.size;
         session_error(s, "%.*s%s%.*s", (int) before, (const char *) text.data, found != NULL ? "rqctl backups" : "",
                       (int) (text.size - after), (const char *) text.data + after);
+        if (text.size > 0 && memmem(text.data, text.size, "\"encryption_key_file\"", 21) != NULL &&
+            s->style.form != ROWS_JSON)
+                (void) fputs("Hint: to read backups with another key or none, change that in a copy of backup.json, "
+                             "and pass the copy with --from\n", stderr);
 }
 
 bool job_run(backup_job *j, const char *task) {

@@ -9,6 +9,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/duration.h"
+#include "client/session/other_databases.h"
 
 enum { SENTENCE_BYTES = 256 };
 
@@ -81,6 +82,26 @@ static bool check_target(restore *r) {
         return false;
 }
 
+static bool may_restore(restore *r) {
+        session *s = &r->job.c->s;
+        if (!user_lacks_permission(s, "all", false))
+                return true;
+        session_error(s, "nothing was restored: the backups hold all databases, so only an administrator, with the "
+                         "permission all, can restore from them. An owner can use rqctl undo, or database restore");
+        return false;
+}
+
+static void suggest_undrop(const restore *r) {
+        for (const json_value *d = document_first(r->loading.existing.root, "dropped"); d != NULL; d = d->next)
+                if (document_is(json_member(d, "name"), r->source) &&
+                    loading_find_existing(&r->loading, r->source) == NULL) {
+                        (void) fprintf(stderr, "Hint: %s was dropped. rqctl database undrop %s brings it back with its "
+                                       "grants. The backup has it only with a --to-time before the drop\n", r->source,
+                                       r->source);
+                        return;
+                }
+}
+
 /* --- the restore ------------------------------------------------------------------------------- */
 
 static database_settings settings_of(const json_value *object) {
@@ -100,8 +121,10 @@ static bool extract(restore *r) {
                                       r->time_us ?: r->index);
         if (built < 0)
                 session_error(&j->c->s, "out of memory");
-        if (built < 0 || !job_run(j, "extract"))
+        if (built < 0 || !job_run(j, "extract")) {
+                suggest_undrop(r);
                 return false;
+        }
         if (lseek(j->fd, 0, SEEK_END) != (off_t) job_number(j, "bytes"))
                 session_error(&j->c->s, "nothing was restored: the database arrived with another size. Check that the "
                                         "node's login shell prints nothing");
@@ -158,7 +181,9 @@ static void report_as_json(const restore *r, bool is_new, uint64_t previous) {
 static void report(const restore *r, const archive_database *d, bool is_new) {
         const backup_job *j = &r->job;
         const json_value *rows = json_member(j->result, "rows");
-        const uint64_t tables = job_number(j, "tables"), previous = !is_new && j->is_continuous ? j->reach : 0;
+        /* Writes continue during the upload, so only the entry before the load has them all. */
+        const uint64_t tables = job_number(j, "tables"),
+                       previous = !is_new && j->is_continuous && r->loading.index > 0 ? r->loading.index - 1 : 0;
         char time[TIME_TEXT_BYTES], counted[SENTENCE_BYTES] = "";
         if (j->c->s.style.form == ROWS_JSON) {
                 report_as_json(r, is_new, previous);
@@ -167,7 +192,9 @@ static void report(const restore *r, const archive_database *d, bool is_new) {
         if (previous != 0)
                 control_done(j->c, "To undo this: rqctl backups restore %s --to-index %" PRIu64, r->target, previous);
         if (is_new && j->c->restore.as == NULL)
-                control_done(j->c, "The database was created again, without its former grants (rqctl grant).");
+                control_done(j->c, "The database was created again, without its former grants. To give an owner's role "
+                             "its rights, run: rqctl grant ROLE schema,past,branch,backup,load --database %s",
+                             r->target);
         if (settings_get(&d->settings, DB_SETTING_READ_ONLY) != 0)
                 control_done(j->c, "It is read-only until you run rqctl database read-only %s off.", r->target);
         if (rows != NULL && rows->kind == JSON_NUMBER)
@@ -183,8 +210,7 @@ static bool load(restore *r) {
         archive_database *d = &l->file.scan.content.databases[0];
         const json_value *existing = loading_find_existing(l, r->target);
         describe_target(r, existing, d);
-        r->job.reach = 0; /* the new mark is the way back */
-        if (existing != NULL && (!is_agreed(r) || !job_mark_log(&r->job, true)))
+        if (existing != NULL && !is_agreed(r))
                 return false;
         if ((!is_own(r) && !loading_pass_old_positions(l)) || !loading_load(l, d))
                 return false;
@@ -197,7 +223,7 @@ void control_backups_restore(control *c, int count, char **words) {
                 .job = { .c = c, .fd = -1 }, .loading = { .control = c, .file.progress.is_quiet = true },
                 .source = words[count - 1], .target = c->restore.as ?: words[count - 1],
         };
-        if (!read_arguments(&r) || !job_mark_log(&r.job, true) || !check_target(&r)) {
+        if (!read_arguments(&r) || !may_restore(&r) || !job_mark_log(&r.job, true) || !check_target(&r)) {
                 c->s.failed = true;
                 return;
         }

@@ -53,6 +53,10 @@ static rq_err replace_string(rq_buf *text, const char *from, const char *to) {
 /* A file that is not on this machine, or is named through a variable, must be on the nodes. */
 static bool take_key_file(session *s, const char *path, backup_plan *plan) {
         char place[sizeof BACKUP_NODE_DIR + NAME_MAX + 1];
+        if (path[0] != '\0' && path[0] != '/') {
+                session_error(s, BACKUP_FILE " names the file %s: write its absolute path", path);
+                return false;
+        }
         if (access(path, F_OK) < 0)
                 return true;
         backup_key_file *key = &plan->keys[plan->key_count];

@@ -37,7 +37,7 @@ void local_process_of_node(const cluster_member *node, local_process *ret_proces
 /* Its log and lock are outside of its directory, whose files are copied to other machines. */
 bool local_process_of_proxy(const char *directory, local_process *ret_process) {
         local_process *p = ret_process;
-        *p = (local_process) { .name = LOCAL_PROXY_NAME };
+        *p = (local_process) { .name = "the proxy" };
         (void) snprintf(p->config, sizeof p->config, "%s/" PROXY_CONFIG, directory);
         (void) snprintf(p->log, sizeof p->log, "%s/proxy.log", directory);
         (void) snprintf(p->lock, sizeof p->lock, "%s/proxy.lock", directory);
@@ -203,7 +203,7 @@ bool local_process_stop(session *s, const local_process *p, int signal_number, u
         while (local_process_runs(p) || has_services(p)) {
                 if (http_cancelled || rq_clock_mono_us() >= deadline_us) {
                         session_error(s, "%s is still stopping. See %s, or run rqctl stop --kill %s", p->name, p->log,
-                                      p->name);
+                                      is_proxy(p) ? "proxy" : p->name);
                         return false;
                 }
                 (void) poll(NULL, 0, POLL_MS);

@@ -7,12 +7,10 @@
 
 #include "setup/cluster_directory.h"
 
-#define LOCAL_PROXY_NAME "proxy"
-
 enum { LOCAL_PATH_BYTES = PATH_MAX + 32, LOCAL_STATUS_BYTES = 512 };
 
 typedef struct local_process {
-        const char *name; /* borrowed */
+        const char *name; /* for messages; borrowed */
         char config[LOCAL_PATH_BYTES], log[LOCAL_PATH_BYTES], lock[LOCAL_PATH_BYTES];
         char data[LOCAL_PATH_BYTES];     /* empty for the proxy */
         char status[LOCAL_STATUS_BYTES]; /* what it reported when local_process_start() started it */

@@ -138,32 +138,39 @@ bool secure_cluster_update_clients(session *s, const char *directory, const char
                replace_urls(s, directory, PROXY_CONFIG, "\nRQ_PROXY_NODES=", urls);
 }
 
+/* Renames a packaged node's directory, so that rqctl install skips it. A local one has the node's data, and stays. */
+static bool retire(session *s, const char *directory, const cluster_member *node) {
+        char retired[PATH_MAX + SETTING_BYTES + 64];
+        if (!node->is_packaged) {
+                session_warning(s, "rqctl start would make %s rejoin. To retire it, run rqctl stop %s, and delete %s",
+                                node->id, node->id, node->directory);
+                return true;
+        }
+        session_warning(s, "%s rejoins at its next start, and still has the data and the passwords. On its machine, "
+                           "run systemctl disable --now rq.target, and erase /var/lib/rq and /etc/rq", node->id);
+        (void) snprintf(retired, sizeof retired, "%s/.removed-%s-%lld", directory, node->id, (long long) time(NULL));
+        if (rename(node->directory, retired) == 0)
+                return true;
+        session_warning(s, "cannot rename %s: %s. Delete it before you run rqctl install", node->directory,
+                        strerror(errno));
+        return false;
+}
+
 void secure_cluster_forget_node(session *s, const char *id) {
         RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf urls = {0};
-        char real[PATH_MAX], path[PATH_MAX], retired[PATH_MAX];
+        char real[PATH_MAX], path[PATH_MAX];
+        const cluster_member *removed = NULL;
         if (!s->http.hosts_are_implied || strchr(id, '/') != NULL || realpath(s->profile.path, real) == NULL)
                 return;
         const char *directory = dirname(real);
-        (void) snprintf(path, sizeof path, "%s/%s/install.sh", directory, id);
-        if (access(path, F_OK) < 0) {
-                if (access(dirname(path), F_OK) == 0)
-                        session_warning(s, "%s rejoins at its next start, also by rqctl start. To retire it, run rqctl "
-                                           "stop %s, and delete %s/%s", id, id, directory, id);
-                return;
-        }
-        session_warning(s, "%s rejoins at its next start, and still has the data and the passwords. On its machine, "
-                           "run systemctl disable --now rq.target, and erase /var/lib/rq and /etc/rq", id);
-        (void) snprintf(retired, sizeof retired, "%s/.removed-%s-%lld", directory, id, (long long) time(NULL));
-        if (rename(dirname(path), retired) < 0) {
-                session_warning(s, "cannot rename %s: %s. Delete it before you run rqctl install", path,
-                                strerror(errno));
-                return;
-        }
-        bool ok = cluster_members_read(s, directory, &members);
+        (void) snprintf(path, sizeof path, "%s/%s/rq.conf", directory, id);
+        bool ok = access(path, F_OK) == 0 && cluster_members_read(s, directory, &members);
         for (size_t i = 0; ok && i < members.count; i++)
-                ok = !cluster_member_is_for_clients(&members.all[i]) ||
-                     list_add(&urls, "https://", members.all[i].http_address) >= 0;
-        if (ok && urls.size > 0)
+                if (strcmp(members.all[i].id, id) == 0)
+                        removed = &members.all[i];
+                else if (cluster_member_is_for_clients(&members.all[i]))
+                        ok = list_add(&urls, "https://", members.all[i].http_address) >= 0;
+        if (ok && removed != NULL && retire(s, directory, removed) && urls.size > 0)
                 (void) secure_cluster_update_clients(s, directory, (const char *) urls.data);
 }

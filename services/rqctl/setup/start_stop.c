@@ -52,7 +52,7 @@ static bool select_named(control *c, int count, char **words, choice *chosen) {
                 return false;
         chosen->names = words + 1;
         for (int i = 1; i < count; i++)
-                if (strcmp(words[i], LOCAL_PROXY_NAME) == 0 && find_member(chosen, words[i]) == NULL)
+                if (strcmp(words[i], "proxy") == 0 && find_member(chosen, words[i]) == NULL)
                         names_proxy = true;
                 else
                         chosen->names[chosen->count++] = words[i];
@@ -175,7 +175,7 @@ static const cluster_member *find_leader(control *c, const choice *chosen) {
 
 static void stop_process(control *c, const local_process *p, const char *role) {
         if (!local_process_runs(p))
-                control_done(c, "%s is not running.", p->name);
+                control_done(c, "Not running: %s.", p->name);
         else if (local_process_stop(&c->s, p, c->kill ? SIGKILL : SIGTERM, deadline_of(c)))
                 control_done(c, "%s %s%s.", c->kill ? "Killed" : "Stopped", role, p->name);
 }
@@ -207,7 +207,7 @@ void control_stop(control *c, int count, char **words) {
         if (!select_named(c, count, words, &chosen) || (c->leader && (leader = find_leader(c, &chosen)) == NULL))
                 return;
         if (chosen.has_proxy)
-                stop_process(c, &chosen.proxy, "the ");
+                stop_process(c, &chosen.proxy, "");
         for (const cluster_member *m = chosen.members.all; m < chosen.members.all + chosen.members.count; m++)
                 if (m->is_packaged && chosen.is_all)
                         spares_remote = true;

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """rqctl backups: the list, a backup now, verification, and restores, in a cluster directory and through ssh."""
 
+import base64
 import datetime
+import itertools
 import json
 import os
 import pathlib
@@ -12,6 +14,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -130,7 +133,7 @@ def a_copy_and_a_point_in_time(c):
     c.check(c.items("shop") == ["cups"], "the restore is undone")
 
     c.expect(0, "", "rqctl database drop shop --yes")
-    c.expect(1, "did not exist at that point", "rqctl backups restore shop")
+    c.check("database undrop shop" in c.expect(1, "did not exist at that point", "rqctl backups restore shop"), "no hint about the drop")
     result = json.loads(c.expect(0, "", f"rqctl --json backups restore shop --to-time {before}"))
     c.check(result["created"] and (result["tables"], result["rows"]) == (1, 2) and c.items("shop") == ["tea", "cups"], f"a dropped one: {result}")
     c.sql("default", ORDERS)
@@ -240,6 +243,68 @@ def an_archive_that_lags(c):
     c.check(waiting.returncode == 0 and "1 table, 0 rows" in said, said)
 
 
+def the_undo_has_every_acknowledged_write(c):
+    c.start(1)
+    c.shop()
+    c.sql("shop", "CREATE TABLE ballast AS WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 8) SELECT randomblob(1000000) FROM n")
+    before, acknowledged, stop = now(), set(), threading.Event()
+
+    def write(name):
+        for i in itertools.count():
+            if stop.is_set():
+                return
+            if c.run(f"rqsql --database shop \"INSERT INTO orders(item) VALUES('{name}{i}')\"")[0] == 0:
+                acknowledged.add(f"{name}{i}")
+    writers = [threading.Thread(target=write, args=(name,)) for name in "ab"]
+    for writer in writers:
+        writer.start()
+    try:
+        wait_for("writes", HANG, lambda: acknowledged)
+        said = c.expect(0, "2 tables", f"rqctl backups restore shop --yes --to-time {before}")
+    finally:
+        stop.set()
+        for writer in writers:
+            writer.join()
+    c.expect(0, "", re.search(r"To undo this: (.*)", said)[1] + " --as undone")
+    lost = acknowledged - set(c.items("shop")) - set(c.items("undone"))
+    c.check(not lost, f"neither before nor after the restore: {lost}")
+
+
+def a_destination_that_is_emptied_or_blocked(c):
+    c.start(1)
+    c.shop()
+    c.expect(0, "", "rqctl backups verify")
+    c.destination.rename(c.root / "gone")
+    c.sql("shop", "INSERT INTO orders(item) VALUES('sugar')")
+    c.expect(0, "3 rows", "rqctl backups restore shop --as repaired")
+    c.check(c.status(c.ports[0])["continuous"]["gaps"] == 1, "the loss is not counted")
+    c.destination.rename(c.root / "gone again")
+    c.destination.touch()
+    c.sql("shop", "INSERT INTO orders(item) VALUES('milk')")
+    wait_for("an alarm", HANG, lambda: "of the log failed" in c.run("rqctl status")[1])
+    c.destination.unlink()
+    c.expect(0, "4 rows", "rqctl backups restore shop --as resumed")
+    wait_for("the alarm ends", HANG, lambda: c.run("rqctl status")[0] == 0)
+
+
+def backups_from_before_the_encryption(c):
+    c.start(1)
+    c.shop("--owner shop --save-token token")
+    c.expect(1, "only an administrator", "rqctl --token-file token backups restore shop --yes")
+    before = now()
+    c.sql("shop", "DELETE FROM orders")
+    c.expect(0, "", "rqctl backups verify")
+    shutil.copy(c.config, c.root / "plain.json")
+    (c.root / "key").write_bytes(base64.b64encode(os.urandom(32)))
+    c.config.write_text(json.dumps(json.loads(c.config.read_text()) | {"encryption_key_file": str(c.root / "key")}))
+    c.expect(0, "", "rqctl stop n1")
+    c.expect(0, "", "rqctl start n1")
+    c.expect(0, "0 rows", "rqctl backups restore shop --as newest")
+    c.expect(1, "in a copy of backup.json", f"rqctl backups restore shop --as old --to-time {before}")
+    c.expect(0, "2 rows", f"rqctl backups restore shop --as old --to-time {before} --from plain.json --wait 24h")
+    c.expect(1, "Those need another", "rqctl backups restore shop --as stale --from plain.json --wait 24h")
+
+
 def another_clusters_backups(c):
     c.start(1)
     c.shop()
@@ -283,4 +348,5 @@ def through_ssh_and_with_extensions(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main([a_copy_and_a_point_in_time, mistakes, without_backups, full_backups_only, failover_and_restart, an_archive_that_lags,
+                         the_undo_has_every_acknowledged_write, a_destination_that_is_emptied_or_blocked, backups_from_before_the_encryption,
                          another_clusters_backups, through_ssh_and_with_extensions], Operator, cases.arguments(__doc__).parse_args()))

@@ -107,6 +107,7 @@ def a_cluster_starts_and_stops(c):
     c.expect(0, "", "rqctl start")
     c.check(c.sql("SELECT group_concat(x) FROM t").strip() == "0,1,2", "rows are missing after the restart")
     c.expect(0, "To retire it", "rqctl node remove n3 --yes")
+    c.check(all(str(c.ports[2]) not in (c.cluster / name).read_text() for name in ("admin.profile", "rq-proxy/app.conf")), "n3 is still listed")
 
 
 def only_its_own_processes_are_signalled(c):
@@ -119,7 +120,7 @@ def only_its_own_processes_are_signalled(c):
     stranger = c.spawn(["sleep", "1000"])
     for lock in ("n1/data/rqd.lock", "proxy.lock"):  # as after a reboot
         (c.cluster / lock).write_text(f"{stranger.pid}\n")
-    c.expect(0, "n1 is not running", "rqctl stop")
+    c.expect(0, "Not running: n1", "rqctl stop")
     c.expect(0, "Starting the proxy", "rqctl start")
     holder = (c.cluster / "proxy.lock").read_text()
     (c.cluster / "proxy.lock").write_text(f"{stranger.pid}\n")
@@ -252,11 +253,13 @@ def backups_go_to_s3(c):
 
 def wrong_destinations_create_nothing(c):
     (c.root / "broken.json").write_text('{"type": "file",\n "sub": }')
+    (c.root / "relative.json").write_text('{"type": "s3", "sub": {}, "encryption_key_file": "backup.key"}')
     (c.root / "other.json").write_text("[]")
     for destination, why in (("''", "takes a directory"), ("s3:bucket", "takes a directory"), ("s3://", "takes a directory"),
                              ("https://store.example/bucket", "takes a directory"), ("s3://id:secret@bucket", "AWS_ACCESS_KEY_ID"),
                              ("n0=10.0.0.9", "takes a directory"), ("'~/backups'", "takes a directory"), ("missing.json", "missing.json"),
                              ("broken.json", "broken.json:2"), ("other.json", "not a backup configuration"), ("backups", "absolute path"),
+                             ("relative.json", "absolute path"),
                              ("/var/tmp/backups", "sandbox"), ("/tmp", "sandbox"), ("'/srv/a\"b'", "quotes")):
         said = c.expect(1, why, f"rqctl init --secure --backup {destination} n1=10.0.0.1 n2=10.0.0.2")
         c.check("secret" not in said and not c.cluster.exists(), f"{destination}: {said}")
