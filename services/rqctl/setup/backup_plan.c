@@ -39,7 +39,7 @@ static rq_err replace_string(rq_buf *text, const char *from, const char *to) {
         RQ_CLEANUP(rq_buf_done) rq_buf old = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf changed = {0};
         rq_err r = put_string(&old, from);
-        const uint8_t *at = r >= 0 ? memmem(text->data, text->size, old.data, old.size) : NULL;
+        const uint8_t *at = r >= 0 && old.size > 0 ? memmem(text->data, text->size, old.data, old.size) : NULL;
         if (at == NULL)
                 return r < 0 ? r : RQ_ENOENT;
         const size_t before = (size_t) (at - text->data);

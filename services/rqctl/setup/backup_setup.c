@@ -162,7 +162,7 @@ static bool await_voters(const distribution *d, const cluster_member *restarted)
         readiness_timer timer = readiness_timer_start(c->wait_us ?: READINESS_WAIT_DEFAULT_MS * UINT64_C(1000));
         for (const cluster_member *m = d->members->all; m < d->members->all + d->members->count;) {
                 char why[HTTP_PROBLEM_BYTES] = "it does not report automatic backups";
-                bool has_backups = m != restarted;
+                bool has_backups = restarted == NULL || m != restarted;
                 if (!has_backups)
                         (void) ask_for_backups(c, m, &has_backups);
                 if (m->is_replica || (has_backups && readiness_check(c, d->members, m, "readyz?sync", why))) {
@@ -210,8 +210,8 @@ void backup_setup_apply(control *c, const cluster_members *members, const cluste
         size_t all_voters = 0;
         if (c->s.failed || http_cancelled || !backup_plan_is_managed(c->folder))
                 return;
-        d.voters = (const cluster_member **) calloc(members->count, sizeof *d.voters);
-        d.outdated = (const cluster_member **) calloc(members->count, sizeof *d.outdated);
+        d.voters = (const cluster_member **) calloc(members->count, sizeof(const cluster_member *));
+        d.outdated = (const cluster_member **) calloc(members->count, sizeof(const cluster_member *));
         if (d.voters == NULL || d.outdated == NULL) {
                 session_error(&c->s, "out of memory");
                 return;
