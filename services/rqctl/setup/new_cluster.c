@@ -199,14 +199,13 @@ static void say_rqctl(const new_cluster *k, const char *folder, const char *comm
                     node[0] != '\0' ? " " : "", node);
 }
 
-/* Programs get the commands of released versions, with which they start local nodes themselves. */
+/* Scripts run these lines, so they stay those of released versions. */
 static void say_start(const new_cluster *k, const char *folder, bool is_new) {
-        const bool json = k->s->style.form == ROWS_JSON, starts = !json && (k->here || (is_new && k->secure));
-        const bool installs = k->secure || k->has_backups;
-        if (!starts && (k->here || !installs))
+        const bool json = k->s->style.form == ROWS_JSON, installs = k->secure || k->has_backups;
+        if (k->here || !installs)
                 say_nodes(k, folder);
-        if (starts || installs)
-                say_rqctl(k, folder, starts ? "start" : "install", is_new ? "" : k->nodes[0].id);
+        if (installs)
+                say_rqctl(k, folder, "install", is_new ? "" : k->nodes[0].id);
         (void) fputs(json && installs && is_new ? "," : "", k->s->out);
 }
 
@@ -247,6 +246,8 @@ static void say_next(const new_cluster *k, const char *typed_folder, bool is_new
                 say_secure_steps(k, folder);
         else if (!k->secure)
                 say_command(k, "rqctl -s https -c %s/clients-ca.pem -H %s status", folder, first);
+        if (k->here && !json)
+                (void) fputs("\nInstead of starting and awaiting nodes yourself, you can run rqctl start.\n", out);
         if (json)
                 (void) fputs("]}\n", out);
         else if (is_unaddressed(k, n))
