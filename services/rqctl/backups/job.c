@@ -18,7 +18,7 @@
 #include "setup/ssh.h"
 #include "task/reply.h"
 
-enum { DEFAULT_WAIT_US = 120 * 1000 * 1000, RETRY_US = 250 * 1000, STATUS_WAIT_MS = 10 * 1000, FLAGS_MAX = 5 };
+enum { RETRY_US = 250 * 1000, STATUS_WAIT_MS = 10 * 1000, FLAGS_MAX = 5 };
 
 #define PACKAGE_CONFIG "/etc/rq/rq.conf"
 
@@ -32,15 +32,13 @@ void job_done(backup_job *j) {
         rq_closep(&j->fd);
 }
 
-static uint64_t wait_us(const backup_job *j) { return j->c->wait_us ?: DEFAULT_WAIT_US; }
-
 /* --- the running cluster ---------------------------------------------------------------------- */
 
 /* A strong read adds a log entry, which follows every acknowledged write, also right after a failover. */
 bool job_mark_log(backup_job *j, bool is_required) {
         static const char path[] = "db/query?q=SELECT+1&level=strong&raft_index";
         session *s = &j->c->s;
-        for (const uint64_t deadline_us = rq_clock_mono_us() + wait_us(j);; (void) usleep(RETRY_US)) {
+        for (const uint64_t deadline_us = rq_clock_mono_us() + control_wait_us(j->c);; (void) usleep(RETRY_US)) {
                 RQ_CLEANUP(reply_done) reply r = {0};
                 http_send(&s->http, &(http_request) { .method = "GET", .path = rq_bytes_text(path), .is_quiet = true },
                           &r.answer);
@@ -191,7 +189,8 @@ static bool finish_request(backup_job *j, const char *task) {
         for (size_t i = 0; r >= 0 && i < sizeof texts / sizeof texts[0]; i++)
                 r = body_put_text(&j->request, texts[i][0], texts[i][1]);
         if (r >= 0)
-                r = rq_buf_printf(&j->request, ",\"reach\":%" PRIu64 ",\"wait_us\":%" PRIu64, j->reach, wait_us(j));
+                r = rq_buf_printf(&j->request, ",\"reach\":%" PRIu64 ",\"wait_us\":%" PRIu64, j->reach,
+                                  control_wait_us(j->c));
         return body_end(j->c, &j->request, r) != NULL;
 }
 

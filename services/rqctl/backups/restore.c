@@ -191,6 +191,9 @@ static void report(const restore *r, const archive_database *d, bool is_new) {
         }
         if (previous != 0)
                 control_done(j->c, "To undo this: rqctl backups restore %s --to-index %" PRIu64, r->target, previous);
+        else if (!is_new && j->is_continuous) /* a node of 0.6 doesn't report the load's index */
+                control_done(j->c, "To undo this, restore %s again, with a --to-time just before this load. A node of "
+                             "version 0.7 or later would report the exact point.", r->target);
         if (is_new && j->c->restore.as == NULL)
                 control_done(j->c, "The database was created again, without its former grants. To give an owner's role "
                              "its rights, run: rqctl grant ROLE schema,past,branch,backup,load --database %s",

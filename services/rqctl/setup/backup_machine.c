@@ -1,6 +1,5 @@
 #include "setup/backup_machine.h"
 
-#include "base/base64.h"
 #include "base/cleanup.h"
 #include "base/rng.h"
 #include "setup/ssh.h"
@@ -64,19 +63,10 @@ static const char install[] =
         "[ -z \"$used\" ] || systemctl restart rq-backup\n"
         "cp backup.json $record\n";
 
-static rq_err put_file(rq_buf *script, const char *name, rq_bytes content) {
-        char word[SHELL_WORD_BYTES];
-        rq_err r = rq_buf_printf(script, "base64 -d >./%s <<.\n", shell_word(name, word))
-                   ?: rq_buf_reserve(script, BASE64_SIZE(content.size));
-        if (r >= 0)
-                script->size += base64_encode(content, script->data + script->size);
-        return r < 0 ? r : rq_buf_append_text(script, "\n.\n");
-}
-
 static rq_err put_plan(rq_buf *script, const backup_plan *plan) {
-        rq_err r = put_file(script, BACKUP_FILE, rq_buf_bytes(&plan->text));
+        rq_err r = shell_put_file(script, BACKUP_FILE, rq_buf_bytes(&plan->text));
         for (size_t i = 0; r >= 0 && i < plan->key_count; i++)
-                r = put_file(script, plan->keys[i].name, rq_buf_bytes(&plan->keys[i].content));
+                r = shell_put_file(script, plan->keys[i].name, rq_buf_bytes(&plan->keys[i].content));
         return r;
 }
 

@@ -159,7 +159,7 @@ static bool ask_for_backups(control *c, const cluster_member *node, bool *ret_ha
 /* Waits until all voters are ready, and `restarted`, unless it is NULL, has backups. */
 static bool await_voters(const distribution *d, const cluster_member *restarted) {
         control *c = d->c;
-        readiness_timer timer = readiness_timer_start(c->wait_us ?: READINESS_WAIT_DEFAULT_MS * UINT64_C(1000));
+        readiness_timer timer = readiness_timer_start(control_wait_us(c));
         for (const cluster_member *m = d->members->all; m < d->members->all + d->members->count;) {
                 char why[HTTP_PROBLEM_BYTES] = "it does not report automatic backups";
                 bool has_backups = restarted == NULL || m != restarted;
@@ -180,7 +180,7 @@ static bool await_voters(const distribution *d, const cluster_member *restarted)
 }
 
 static bool restart(control *c, const cluster_member *node) {
-        const uint64_t deadline_us = rq_clock_mono_us() + (c->wait_us ?: READINESS_WAIT_DEFAULT_MS * UINT64_C(1000));
+        const uint64_t deadline_us = rq_clock_mono_us() + control_wait_us(c);
         local_process p;
         control_done(c, "Restarting %s with automatic backups.", node->id);
         if (node->is_packaged)
@@ -221,8 +221,14 @@ void backup_setup_apply(control *c, const cluster_members *members, const cluste
         for (size_t i = 0; i < count; i++)
                 if (backup_plan_covers(nodes[i]))
                         d.voters[d.voter_count++] = nodes[i];
-        if (d.voter_count > 0 && backup_plan_read(&c->s, c->folder, d.voters[0]->is_packaged, &d.plan) &&
-            compare_with_tested(&d) && find_outdated(&d) && distribute(&d) && restart_where_needed(&d) &&
-            !d.is_tested && d.voter_count == all_voters)
+        if (d.voter_count == 0 || !backup_plan_read(&c->s, c->folder, d.voters[0]->is_packaged, &d.plan) ||
+            !compare_with_tested(&d) || !find_outdated(&d) || !distribute(&d) || !restart_where_needed(&d) ||
+            d.is_tested)
+                return;
+        if (d.voter_count == all_voters)
                 test_plan(&d);
+        else
+                session_warning(&c->s, "the settings in %s/" BACKUP_FILE " are untested, and other nodes may lack "
+                                "them. To apply and test them everywhere, run this command without node names",
+                                c->folder);
 }

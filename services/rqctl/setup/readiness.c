@@ -86,7 +86,7 @@ bool readiness_timer_pause(readiness_timer *timer, control *c, const char *id, c
 }
 
 bool readiness_wait(control *c, const cluster_members *members, const cluster_member *const *nodes, size_t count) {
-        readiness_timer timer = readiness_timer_start(c->wait_us ?: READINESS_WAIT_DEFAULT_MS * UINT64_C(1000));
+        readiness_timer timer = readiness_timer_start(control_wait_us(c));
         char why[HTTP_PROBLEM_BYTES];
         for (size_t ready = 0; ready < count && !c->s.failed && !http_cancelled;) {
                 const cluster_member *node = nodes[ready];

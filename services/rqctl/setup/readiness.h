@@ -5,8 +5,6 @@
 #include "setup/cluster_directory.h"
 #include "task/control.h"
 
-enum { READINESS_WAIT_DEFAULT_MS = 120000 };
-
 http_client readiness_client(const control *c, const cluster_member *node);
 
 /* path: readyz, with any parameters. A refusal of the credentials also fails the session. */

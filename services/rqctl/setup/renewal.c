@@ -17,7 +17,7 @@
 
 #define OLD_CLIENTS_CA "clients-ca.old.pem"
 
-enum { POLL_MS = 300, REQUEST_MS = 10000, WAIT_DEFAULT_MS = 120000, PATH_BYTES = PATH_MAX + 32 };
+enum { POLL_MS = 300, REQUEST_MS = 10000, PATH_BYTES = PATH_MAX + 32 };
 
 typedef struct target {
         renewal_files files;
@@ -288,7 +288,7 @@ static void renew_nodes(renewal *job, int count, char **names) {
                 t->files = (renewal_files) { .node = node, .ssh = c->ssh ?: is_this_machine(node) ? NULL : "ssh" };
                 t->is_renewed = !http_cancelled && update(job, t);
         }
-        const uint64_t deadline_us = rq_clock_mono_us() + (c->wait_us ?: WAIT_DEFAULT_MS * UINT64_C(1000));
+        const uint64_t deadline_us = rq_clock_mono_us() + control_wait_us(c);
         for (target *t = job->targets; t < job->targets + job->count; t++) {
                 t->is_renewed = t->is_renewed && !http_cancelled && confirm(job, t, deadline_us);
                 (void) fflush(c->s.out);

@@ -25,6 +25,16 @@ const char *shell_word(const char *path, char word[static SHELL_WORD_BYTES]) {
         return word;
 }
 
+rq_err shell_put_file(rq_buf *script, const char *name, rq_bytes content) {
+        char word[SHELL_WORD_BYTES];
+        const rq_err r = rq_buf_printf(script, "base64 -d >./%s <<.\n", shell_word(name, word))
+                         ?: rq_buf_reserve(script, BASE64_SIZE(content.size));
+        if (r < 0)
+                return r;
+        script->size += base64_encode(content, script->data + script->size);
+        return rq_buf_append_text(script, "\n.\n");
+}
+
 static bool is_built(session *s, rq_err r) {
         if (r < 0)
                 session_error(s, "cannot prepare the files for ssh: %s", rq_err_text(r));
@@ -33,14 +43,10 @@ static bool is_built(session *s, rq_err r) {
 
 static bool put_file(session *s, const char *directory, const char *name, rq_buf *script) {
         RQ_CLEANUP(rq_buf_done) rq_buf content = {0};
-        char path[PATH_MAX], word[SHELL_WORD_BYTES];
+        char path[PATH_MAX];
         (void) snprintf(path, sizeof path, "%s/%s", directory, name);
-        if (!cluster_file_read(s, AT_FDCWD, path, &content) ||
-            !is_built(s, rq_buf_printf(script, "base64 -d >./%s <<.\n", shell_word(name, word))) ||
-            !is_built(s, rq_buf_reserve(script, BASE64_SIZE(content.size))))
-                return false;
-        script->size += base64_encode(rq_buf_bytes(&content), script->data + script->size);
-        return is_built(s, rq_buf_append_text(script, "\n.\n"));
+        return cluster_file_read(s, AT_FDCWD, path, &content) &&
+               is_built(s, shell_put_file(script, name, rq_buf_bytes(&content)));
 }
 
 static bool put_directory(session *s, const ssh_job *job, rq_buf *script) {

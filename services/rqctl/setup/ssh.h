@@ -34,5 +34,7 @@ void ssh_tunnel_close(ssh_tunnel *tunnel);
 /* Quotes a path for a shell, if it needs that. Returns word. */
 enum { SHELL_WORD_BYTES = 4 * PATH_MAX + 3 };
 const char *shell_word(const char *path, char word[static SHELL_WORD_BYTES]);
+/* Appends a command that writes this file into the current directory. Errors: RQ_ENOMEM. */
+rq_err shell_put_file(rq_buf *script, const char *name, rq_bytes content);
 
 #endif

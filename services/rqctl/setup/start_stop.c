@@ -13,7 +13,7 @@
 #include "setup/tasks.h"
 #include "task/reply.h"
 
-enum { WAIT_DEFAULT_MS = 120000, POLL_MS = 50, REQUEST_MS = 5000 };
+enum { POLL_MS = 50, REQUEST_MS = 5000 };
 
 /* The processes named on the command line. Without names, all are chosen. */
 typedef struct choice {
@@ -30,9 +30,7 @@ static void choice_done(choice *chosen) {
         rq_closep(&chosen->lock_fd);
 }
 
-static uint64_t deadline_of(const control *c) {
-        return rq_clock_mono_us() + (c->wait_us ?: WAIT_DEFAULT_MS * UINT64_C(1000));
-}
+static uint64_t deadline_of(const control *c) { return rq_clock_mono_us() + control_wait_us(c); }
 
 static const cluster_member *find_member(const choice *chosen, const char *id) {
         for (size_t i = 0; i < chosen->members.count; i++)

@@ -153,8 +153,6 @@ static void transfer_leadership(control *c, const cluster_member *leader) {
                 control_done(c, "%s has transferred the leadership.", leader->id);
 }
 
-static uint64_t wait_after_us(const control *c) { return c->wait_us ?: READINESS_WAIT_DEFAULT_MS * UINT64_C(1000); }
-
 static bool may_restart(upgrade *u) {
         const uint64_t wait_us = u->c->wait_us ?: WAIT_BEFORE_MS * UINT64_C(1000);
         return await_health(u, u->is_named ? u->machines[0].node : NULL, wait_us, 0);
@@ -173,7 +171,7 @@ static bool upgrade_machine(upgrade *u, size_t index) {
                 return false;
         u->progress[index] = PROGRESS_SWITCHED;
         if (!machine_activate(c, m) || !machine_start(c, m) ||
-            !await_health(u, NULL, wait_after_us(c), STABLE_MS * UINT64_C(1000)))
+            !await_health(u, NULL, control_wait_us(c), STABLE_MS * UINT64_C(1000)))
                 return false;
         u->progress[index] = PROGRESS_DONE;
         control_done(c, "%s is upgraded and healthy.", m->node->id);
@@ -214,7 +212,7 @@ static void upgrade_machines(upgrade *u) {
                 if (is_current)
                         control_done(c, "%s already has this program, rq %s.", m->node->id, m->program->version);
         }
-        bool ok = next_machine(u) < u->count ? may_restart(u) : await_health(u, NULL, wait_after_us(c), 0);
+        bool ok = next_machine(u) < u->count ? may_restart(u) : await_health(u, NULL, control_wait_us(c), 0);
         for (size_t next; ok && (next = next_machine(u)) < u->count;)
                 ok = upgrade_machine(u, next);
         if (!ok)

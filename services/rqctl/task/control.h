@@ -101,6 +101,9 @@ typedef struct control {
         uint64_t checked_options; /* which were given, of those that only some tasks accept (options.c) */
 } control;
 
+/* How long a task waits for nodes or for the backup: --wait, or two minutes. */
+static inline uint64_t control_wait_us(const control *c) { return c->wait_us ?: 120 * UINT64_C(1000000); }
+
 /* Whether the task's run_all runs, which asks its own question, and names its databases itself. */
 static inline bool control_uses_archive(const control *c) { return c->all || c->access.with_access; }
 

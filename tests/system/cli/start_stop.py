@@ -223,6 +223,8 @@ def backups_are_added_and_changed(c):
     c.check(said.count("Restarting") == 2 and list(c.root.glob("first/*db.sqlite.gz")), said)
     c.expect(0, "", "rqctl backups restore shop --as copy")
     c.expect(0, f"{len(written)}\n", "rqsql -list -noheader --database copy 'SELECT count(*) FROM t'")
+    admin = (c.cluster / "admin.password").read_text().strip()
+    c.expect(0, "To undo this: rqctl backups restore copy --to-index", f"rqctl -H http://{c.proxy} -u admin:{admin} backups restore copy --yes")
     before = c.pids()
     c.check("backup" not in c.expect(0, "", "rqctl install"), "an unchanged plan was tested again")
     c.edit(lambda plan: plan.update(continous=True))
@@ -232,6 +234,7 @@ def backups_are_added_and_changed(c):
     for _ in range(2):
         c.expect(1, "backup.json", "rqctl install")
     c.edit(lambda plan: plan["sub"].update(dir=plan["sub"]["dir"].replace("file/below", "second")))
+    c.expect(0, "are untested", "rqctl install n1")
     c.expect(0, "first backup", "rqctl install")
     c.check(list(c.root.glob("second/*db.sqlite.gz")) and c.pids() == before, "the new directory is not used, or a node has restarted")
 
