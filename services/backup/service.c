@@ -88,8 +88,9 @@ static void on_status(void *arg) {
                 backup_times_put_status(b->times, backups);
                 removal_put_figures(b->removal, figures);
                 if (b->prover != NULL) {
+                        const uint64_t of_log = b->continuous != NULL ? continuous_failed_proofs(b->continuous) : 0;
                         prover_put_status(b->prover, backups);
-                        prover_put_figures(b->prover, figures);
+                        prover_put_figures(b->prover, of_log, figures);
                 }
                 if (b->continuous != NULL)
                         (void) json_object_set_new(backups, "continuous", read_status(b->continuous));
@@ -167,6 +168,8 @@ static rq_err on_backup_now(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (place == STATUS_WAITERS_MAX || frame->request_id == 0)
                 return RQ_EFULL;
         b->for_backup[place] = (waiter) { .link = link, .request_id = frame->request_id };
+        if (b->continuous != NULL)
+                continuous_replace_unproven(b->continuous);
         if (b->uploader == NULL)
                 on_backed_up(b, place, b->config == NULL ? "-auto-backup isn't set: there is nothing to back up to"
                                                          : "the automatic restore has not finished: try again later",

@@ -10,6 +10,7 @@
 #include "chain/chain_look.h"
 #include "chain/extension_list.h"
 #include "consensus.pb-c.h"
+#include "continuous/base_audit.h"
 #include "continuous/base_upload.h"
 #include "continuous/retention.h"
 #include "continuous/segment_upload.h"
@@ -25,8 +26,6 @@ enum {
         RETRY_US        = 5 * 1000 * 1000,
         BASE_RETRY_US   = 300 * 1000 * 1000,
         FOLLOW_US       = 60 * 1000 * 1000,       /* between two looks of a node that doesn't lead */
-        AUDIT_US        = 10 * 1000 * 1000,       /* between two checks that the base copy is still stored */
-        IDLE_AUDIT_US   = 300 * 1000 * 1000,      /* the same while nothing is written: each is a billed request */
         EXTENSIONS_ID   = 1,                      /* of the two requests for the store's status */
         SIZES_ID        = 2,
         REMOVED_AT_ONCE = 200,                    /* objects */
@@ -52,6 +51,7 @@ struct continuous {
         atomic_bool stopping;    /* ends a proof */
         segment_upload *segments;
         base_upload *base;
+        base_audit *audit;       /* runs while the log is shipped */
         rq_timer timer;          /* of the phase */
 
         phase phase;
@@ -63,19 +63,20 @@ struct continuous {
         bool searches_all;       /* a look lists all segments, until the next one is stored */
         uint64_t look;           /* number of the latest one */
         chain_end chain;
-        uint64_t stored_index, stored_clock_us, stored_at_us; /* all up to here is stored */
+        uint64_t stored_index, stored_clock_us; /* all up to here is stored */
         uint64_t clock_index; /* the entry that stored_clock_us belongs to */
         uint64_t taken_bytes, behind_base_bytes;
         uint64_t base_ceiling;   /* the new base copy is usable once the log is stored up to here; 0: it is */
         schedule bases;          /* when the base copy is too old */
         uint64_t base_after_us;  /* a further base copy has failed: none before */
         uint64_t base_count, segment_count, gap_count, removed_count;
-        uint64_t audited_us;     /* when the last check of the base copy began */
         rq_buf extensions;       /* that rq-store has loaded, one per line, */
         bool knows_extensions;   /* once it has said so */
         char problem[256];       /* the last one; "": none since */
         uint64_t proven_index;   /* the backup is proven up to here; 0: it isn't yet */
         char proof_problem[512]; /* why the last proof failed; "": it didn't */
+        uint64_t proof_base;     /* the entry of the base copy that it began with */
+        uint64_t failed_proof_count;
 };
 
 static const char *phase_text(phase p) {
@@ -109,6 +110,10 @@ static void ask_for_log(continuous *c, uint64_t from, uint64_t previous_term) {
 
 static void enter(continuous *c, phase next, uint64_t after_us) {
         c->phase = next;
+        if (next == PHASE_SHIPPING)
+                base_audit_watch(c->audit, &c->id, c->chain.base.last);
+        else
+                base_audit_stop(c->audit);
         if (after_us > 0)
                 rq_timer_set(&c->timer, after_us);
         else
@@ -189,7 +194,7 @@ static void list_extensions(continuous *c) {
 static void ship_behind(continuous *c, uint64_t index, uint64_t term) {
         c->stored_index = index;
         c->taken_bytes = 0;
-        enter(c, PHASE_SHIPPING, AUDIT_US);
+        enter(c, PHASE_SHIPPING, 0);
         segment_upload_begin(c->segments, &c->id, index, term);
         ask_for_log(c, index + 1, term);
         say_shipped(c, 0);
@@ -216,6 +221,8 @@ static void go_on(continuous *c) {
         const chain_end *end = &c->chain;
         const chain_name *last = !end->has_base ? NULL : end->has_log ? &end->last : &end->base;
         c->stored_index = last != NULL ? last->last : 0;
+        if (end->has_base && end->base.last > c->proof_base) /* another leader has replaced that copy */
+                c->proof_problem[0] = '\0';
         if (end->has_base)
                 schedule_last_was(&c->bases, chain_date_us(&end->base), rq_clock_wall_us(), rq_clock_mono_us());
         if (!c->leads) {
@@ -272,61 +279,16 @@ static void look_anew(continuous *c) {
         worker_add(c->log_worker, &l->work);
 }
 
-/* --- is the base copy still there? Segments are stored just as well in an emptied bucket or directory. -- */
+static void on_timer(void *arg) { look_anew(arg); }
 
-typedef struct audit {
-        work work;
-        continuous *c;
-        uint64_t look;
-        chain_name base;
-        chain_end found;
-} audit;
-
-static rq_err run_audit(work *w, object_store *store, rq_buf *problem) {
-        audit *a = (audit *) w;
-        return chain_look_base(&(chain_source) { .store = store, .key = a->c->o.key }, a->base.chain, &a->found,
-                               problem);
-}
-
-/* An error says nothing about the copy, and the next segment reports it. */
-static void on_audited(work *w) {
-        audit *a = (audit *) w;
-        continuous *c = a->c;
-        const bool is_current = a->look == c->look && c->phase == PHASE_SHIPPING;
-        if (is_current && w->err >= 0 && (!a->found.has_base || a->found.base.last < a->base.last)) {
-                c->gap_count++;
-                (void) snprintf(c->problem, sizeof c->problem, "the base backup of entry %" PRIu64 " has disappeared "
-                                "from the destination", a->base.last);
-                rq_log_event(LOG_ERR, RQ_MSG_BACKUP_FAILED, "Continuous backup: %s. Earlier points in time may be "
-                             "lost. Continuing with what is stored, or with a new base backup", c->problem);
-                look_anew(c);
-        } else if (is_current) {
-                rq_timer_set(&c->timer, AUDIT_US);
-        }
-        free(a);
-}
-
-static void audit_if_due(continuous *c) {
-        const uint64_t now_us = rq_clock_mono_us();
-        const bool is_due = c->stored_at_us > c->audited_us || now_us - c->audited_us >= IDLE_AUDIT_US;
-        audit *a = is_due ? calloc(1, sizeof *a) : NULL;
-        if (a == NULL) {
-                rq_timer_set(&c->timer, AUDIT_US);
-                return;
-        }
-        *a = (audit) { .work = { .run = run_audit, .done = on_audited }, .c = c, .look = c->look,
-                       .base = c->chain.base };
-        (void) snprintf(a->base.chain, sizeof a->base.chain, "%s", c->id.text);
-        c->audited_us = now_us;
-        worker_add(c->log_worker, &a->work);
-}
-
-static void on_timer(void *arg) {
+static void on_base_missing(void *arg, uint64_t index) {
         continuous *c = arg;
-        if (c->phase == PHASE_SHIPPING)
-                audit_if_due(c);
-        else
-                look_anew(c);
+        c->gap_count++;
+        (void) snprintf(c->problem, sizeof c->problem, "the base backup of entry %" PRIu64 " has disappeared from the "
+                        "destination", index);
+        rq_log_event(LOG_ERR, RQ_MSG_BACKUP_FAILED, "Continuous backup: %s. Earlier points in time may be lost. "
+                     "Continuing with what is stored, or with a new base backup", c->problem);
+        look_anew(c);
 }
 
 /* --- what isn't kept any longer ------------------------------------------------------ */
@@ -394,8 +356,10 @@ static void on_proven(work *w) {
         continuous *c = p->c;
         char own[RQ_UUID_TEXT_BYTES];
         const char *why = w->err >= 0 ? "" : w->problem.size > 0 ? (const char *) w->problem.data : rq_err_text(w->err);
-        if (w->err != RQ_ECANCELED)
+        if (w->err != RQ_ECANCELED) {
                 (void) snprintf(c->proof_problem, sizeof c->proof_problem, "%s", why);
+                c->proof_base = p->base.last;
+        }
         if (w->err >= 0) {
                 c->proven_index = p->found.index;
                 c->o.on_times(c->o.arg, (last_backups) { .verified_us = rq_clock_wall_us() });
@@ -407,6 +371,7 @@ static void on_proven(work *w) {
                 rq_log_notice("Cannot verify the continuous backup: %s", why);
                 remove_old(c, &c->chain.base);
         } else if (w->err != RQ_ECANCELED) {
+                c->failed_proof_count++;
                 rq_log_event(LOG_ERR, RQ_MSG_BACKUP_UNPROVEN, "The continuous backup failed verification: %s", why);
         }
         free(p);
@@ -450,7 +415,7 @@ static void on_stored(void *arg, uint64_t index, uint64_t clock_us, uint64_t tak
                 c->bases.due_us = 0;
         c->stored_clock_us = clock_us;
         c->clock_index = index;
-        c->stored_at_us = rq_clock_mono_us();
+        base_audit_note_segment(c->audit);
         c->segment_count++;
         c->problem[0] = '\0';
         say_shipped(c, taken_bytes);
@@ -482,6 +447,8 @@ static void on_base_end(void *arg, const chain_name *copy, uint64_t bytes, const
         c->problem[0] = '\0';
         if (c->phase == PHASE_BASE)
                 ship_behind(c, copy->last, copy->term);
+        else
+                base_audit_watch(c->audit, &c->id, copy->last);
         c->base_ceiling = base_upload_ceiling(c->base) > copy->last ? base_upload_ceiling(c->base) : 0;
         if (c->base_ceiling <= c->stored_index)
                 adopt_base(c);
@@ -678,6 +645,11 @@ rq_err continuous_new(const continuous_options *options, continuous **ret_contin
                                                              .on_end = on_base_end, .arg = c },
                                     &c->base);
         if (r >= 0)
+                r = base_audit_new(&(base_audit_options) { .loop = options->loop, .worker = c->log_worker,
+                                                           .key = options->key, .on_missing = on_base_missing,
+                                                           .arg = c },
+                                   &c->audit);
+        if (r >= 0)
                 r = connect_all(c);
         if (r < 0) {
                 (void) continuous_free(c);
@@ -694,6 +666,8 @@ void continuous_stop(continuous *c) {
                 segment_upload_stop(c->segments);
         if (c->base != NULL)
                 base_upload_cancel(c->base);
+        if (c->audit != NULL)
+                base_audit_stop(c->audit);
         c->phase = PHASE_AWAY;
         atomic_store(&c->stopping, true);
         worker_stop(c->proof_worker);
@@ -712,6 +686,7 @@ continuous *continuous_free(continuous *c) {
         c->store = ipc_dealer_free(c->store);
         c->segments = segment_upload_free(c->segments);
         c->base = base_upload_free(c->base);
+        c->audit = base_audit_free(c->audit);
         if (c->timer.event != NULL)
                 rq_timer_done(&c->timer);
         chain_id_wipe(&c->id);
@@ -719,6 +694,13 @@ continuous *continuous_free(continuous *c) {
         free(c);
         return NULL;
 }
+
+void continuous_replace_unproven(continuous *c) {
+        if (c->proof_problem[0] != '\0' && c->phase == PHASE_SHIPPING && !base_upload_is_active(c->base))
+                begin_base(c);
+}
+
+uint64_t continuous_failed_proofs(const continuous *c) { return c->failed_proof_count; }
 
 rq_err continuous_status(const continuous *c, rq_buf *json) {
         const uint64_t behind = c->commit_index > c->stored_index ? c->commit_index - c->stored_index : 0;

@@ -29,6 +29,10 @@ rq_err continuous_new(const continuous_options *options, continuous **ret_contin
 continuous *continuous_free(continuous *c);
 void continuous_stop(continuous *c); /* all ends soon; only continuous_free() may follow */
 
+/* Begins another base copy, if the last one has failed verification. */
+void continuous_replace_unproven(continuous *c);
+uint64_t continuous_failed_proofs(const continuous *c);
+
 /* Appends a JSON object. Errors: RQ_ENOMEM. */
 rq_err continuous_status(const continuous *c, rq_buf *json);
 

@@ -138,7 +138,7 @@ void prover_put_status(const prover *p, json_t *to) {
         (void) json_object_set_new(to, "last_proof_error", json_string(p->last_error));
 }
 
-void prover_put_figures(const prover *p, json_t *to) {
+void prover_put_figures(const prover *p, uint64_t other_failures, json_t *to) {
         (void) json_object_set_new(to, "num_proofs_ok", json_integer((json_int_t) p->proven));
-        (void) json_object_set_new(to, "num_proofs_fail", json_integer((json_int_t) p->failed));
+        (void) json_object_set_new(to, "num_proofs_fail", json_integer((json_int_t) (p->failed + other_failures)));
 }

@@ -24,6 +24,7 @@ void prover_take(prover *p, const char *key, const uint8_t digest[static CONTENT
 
 /* Adds its fields to what is told of backups. */
 void prover_put_status(const prover *p, json_t *to);
-void prover_put_figures(const prover *p, json_t *to);
+/* other_failures: of the continuous backup, which count in the same figure. */
+void prover_put_figures(const prover *p, uint64_t other_failures, json_t *to);
 
 #endif

@@ -187,7 +187,12 @@ static int of_backups(const alarm_facts *f, const char *path, const char *what, 
 }
 
 static int backup_unproven(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]) {
-        return of_backups(f, "auto_backups.last_proof_error", "failed verification", RQ_HEALTH_CRITICAL, text);
+        const int level = of_backups(f, "auto_backups.last_proof_error", "failed verification", RQ_HEALTH_CRITICAL,
+                                     text);
+        if (level != RQ_HEALTH_OK)
+                return level;
+        return of_backups(f, "auto_backups.continuous.proof_error", "of the log failed verification",
+                          RQ_HEALTH_CRITICAL, text);
 }
 
 /* The error of the continuous backup stays until the next write is archived, so it is stale if no write waits. */

@@ -181,6 +181,22 @@ def nothing_goes_before_a_later_copy_is_proven(c):
     wait_for("a copy that is, and both others to go", STORED, lambda: copied().get("removed", 0) >= 2, 0.05)
 
 
+def a_base_backup_that_fails_verification_raises_an_alarm(c):
+    """The alarm's remedy, a backup now, ends it, also without another write."""
+    def is_raised():
+        return b"backup_unproven" in ask(node, "GET", "/status?key=alarms").body
+
+    c.proxy.faults = [Fault("GET /backups/%s.continuous/base/" % c.key, times=ALL, answer=(200, [], "no backup"))]
+    node, = c.cluster(1)
+    wait_for("the alarm", STORED, is_raised, 0.05)
+    c.check(b"\nrq_backup_proof_errors_total 1\n" in ask(node, "GET", "/metrics").body, "the metric behind RqBackupUnproven")
+    c.proxy.faults = []
+    c.need(subprocess.run([c.args.rqd, "backup-now", node.data_dir], capture_output=True, check=False, timeout=120).returncode == 0, "a backup")
+    wait_for("the alarm to end", STORED, lambda: not is_raised(), 0.05)
+    c.check(c.backups(node)["continuous"]["proven_index"] > 0 and c.backups(node)["continuous"]["base_copies"] == 2,
+            "a new base backup is verified")
+
+
 def a_backup_that_is_not_listed_fails_verification(c):
     """A restore finds a backup with a timestamp only in the listing."""
     node, = c.cluster(1, continuous=False, timestamp=True)
@@ -265,6 +281,7 @@ def a_rebuilt_cluster_in_google_storage(c):
 
 
 TESTS = [killed_at_each_step, faults_of_every_kind, a_gap_is_told, nothing_goes_before_a_later_copy_is_proven, a_silent_store_holds_no_stop_up, a_silent_store_is_told, what_a_store_wants_is_learned_once,
+         a_base_backup_that_fails_verification_raises_an_alarm,
          a_backup_that_is_not_listed_fails_verification, what_was_put_there_by_hand_is_kept, *rebuilt_cluster.IN_ANY_STORE, a_rebuilt_cluster_in_google_storage]
 
 

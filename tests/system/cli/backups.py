@@ -287,6 +287,16 @@ def a_destination_that_is_emptied_or_blocked(c):
     wait_for("the alarm ends", HANG, lambda: c.run("rqctl status")[0] == 0)
 
 
+def a_destination_that_is_emptied_at_a_failover(c):
+    c.start(3)
+    c.shop()
+    c.expect(0, "", "rqctl backups verify")
+    c.expect(0, "Killed", "rqctl stop --leader --kill")
+    c.destination.rename(c.root / "gone")
+    c.sql("shop", "INSERT INTO orders(item) VALUES('sugar')")
+    c.expect(0, "3 rows", "rqctl backups restore shop --as repaired")
+
+
 def backups_from_before_the_encryption(c):
     c.start(1)
     c.shop("--owner shop --save-token token")
@@ -348,5 +358,6 @@ def through_ssh_and_with_extensions(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main([a_copy_and_a_point_in_time, mistakes, without_backups, full_backups_only, failover_and_restart, an_archive_that_lags,
-                         the_undo_has_every_acknowledged_write, a_destination_that_is_emptied_or_blocked, backups_from_before_the_encryption,
+                         the_undo_has_every_acknowledged_write, a_destination_that_is_emptied_or_blocked,
+                         a_destination_that_is_emptied_at_a_failover, backups_from_before_the_encryption,
                          another_clusters_backups, through_ssh_and_with_extensions], Operator, cases.arguments(__doc__).parse_args()))

@@ -220,6 +220,10 @@ static void backups(void **state) {
                   (alarm_facts) { .ready = true });
         expect(&j, 0, "backup_unproven", RQ_HEALTH_CRITICAL,
                "the last automatic backup failed verification: it is cut off");
+        j = judge(NULL, NULL, "{\"auto_backups\":{\"continuous\":{\"proof_error\":\"no key\"}}}",
+                  (alarm_facts) { .ready = true });
+        expect(&j, 0, "backup_unproven", RQ_HEALTH_CRITICAL,
+               "the last automatic backup of the log failed verification: no key");
 }
 
 static bool knows_shop(const void *arg, uint64_t database, const char *name) {
