@@ -122,6 +122,7 @@ static rq_err open_links(gateway *gw) {
         ipc_handlers consensus = gateway_consensus_handlers, store = gateway_store_handlers,
                      backup = gateway_backup_handlers;
         consensus.arg = store.arg = backup.arg = gw;
+        gw->store_gone_us = rq_clock_mono_us();
         rq_err r = ipc_connect(gw->loop, gw->run_dir_fd, IPC_SOCKET_STORE, &self, &store, &gw->store);
         if (r >= 0)
                 r = ipc_connect(gw->loop, gw->run_dir_fd, IPC_SOCKET_CONSENSUS, &self, &consensus, &gw->consensus);

@@ -151,8 +151,10 @@ def a_bad_version_reaches_one_node(operator, nodes, tally):
     changed = re.findall(r"not confirmed as healthy: n(\d)\. Not upgraded: n\d, n\d\.", said)
     tally.check(said.endswith("exit 1") and len(changed) == 1, f"a bad version: {said}")
     refuses(operator, tally, f"{UPGRADE} --program /packages/broken --wait 5s", f"n{changed[0]} is not healthy")
-    tally.check(sum(node.ok(f"cmp /packages/broken {HOME}/bin/rqd") for node in nodes) == 1 and operator.ok("cd; rqsql 'DELETE FROM t'"),
-                "the bad version has spread")
+    tally.check(sum(node.ok(f"cmp /packages/broken {HOME}/bin/rqd") for node in nodes) == 1, "the bad version has spread")
+    broken, other = (f"10.0.0.{i}" for i in (changed[0], int(changed[0]) % 3 + 1))
+    said = operator.sh(f"cd; rqsql --profile cluster/admin.profile -H https://{broken}:4001 -a {other}:4001 'DELETE FROM t'; echo exit $?")
+    tally.check(said.endswith("exit 0"), f"a write that tries the broken node first: {said}")
     operator.sh(f"cd; {UPGRADE} --program /packages/next n{changed[0]}", timeout=300)
     wait(operator, "rqctl status")
 

@@ -112,10 +112,18 @@ static void refuse_foreign_epoch(exchange *ex) {
         finish_failed(ex, &answer);
 }
 
+/* A store that has crashed may need some seconds to open its databases, and few clients repeat a write. */
+static uint64_t link_wait_us(const exchange *ex) {
+        const uint64_t usual_us = LINK_WAIT_MS * UINT64_C(1000), now = now_us(),
+                       restarted_us = ex->gw->store_gone_us + STORE_RESTART_MS * UINT64_C(1000);
+        const bool is_longer = operation_is_write(ex) && backend_lacks_store(ex) && restarted_us > now + usual_us;
+        return is_longer ? restarted_us - now : usual_us;
+}
+
 static void wait_for_link(exchange *ex, uint64_t left_us) {
         if (ex->state != EX_WAITING) {
                 ex->state = EX_WAITING;
-                uint64_t limit_us = LINK_WAIT_MS * 1000;
+                uint64_t limit_us = link_wait_us(ex);
                 exchange_set_deadline(ex, left_us < limit_us ? left_us : limit_us);
         }
         rq_list_remove(&ex->waiting);
@@ -573,6 +581,7 @@ void backend_consensus_down(gateway *gw) {
 /* Writes wait on: the store keeps their results, or consensus tells that they are lost. But if a part of a result has
  * come, the write is done, and nobody tells the rest. */
 void backend_store_down(gateway *gw) {
+        gw->store_gone_us = now_us();
         write_locks_on_store_gone(gw);
         exchange *ex;
         for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;) {

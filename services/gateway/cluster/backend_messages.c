@@ -42,6 +42,12 @@ static bool ignores_access(const ipc_connector *service) {
         return link != NULL && ipc_link_protocol_minor(link) < IPC_MINOR_ACCESS;
 }
 
+/* Every result comes from this node's store. Without it, a read would be dropped, and a client's write would be
+ * committed, but end in a timeout. The gateway's own writes don't wait: the store keeps their results for a while. */
+bool backend_lacks_store(const exchange *ex) {
+        return ipc_connector_link(ex->gw->store) == NULL && !(operation_is_write(ex) && operation_is_own(ex));
+}
+
 ipc_link *backend_link_of(const exchange *ex) {
         if (backend_uses_access(ex) && (ignores_access(ex->gw->store) || ignores_access(ex->gw->consensus)))
                 return NULL; /* it is about to be restarted, too */
@@ -53,13 +59,10 @@ ipc_link *backend_link_of(const exchange *ex) {
                 return NULL;
         if ((ex->params.has_as_of || ex->params.has_branch) && !store_has_past(ex->gw))
                 return NULL; /* it is about to be restarted, too */
+        if (backend_lacks_store(ex))
+                return NULL;
         if (ex->op->way == WAY_QUERY)
                 return ipc_connector_link(ex->gw->store);
-        /* The store answers this read. If the read reaches the store before the gateway's link
-         * does, it finds nobody to answer, and is dropped. The result of a write is kept for the
-         * gateway. */
-        if (ex->op->way == WAY_READ && ipc_connector_link(ex->gw->store) == NULL)
-                return NULL;
         return ex->gw->node.known ? ipc_connector_link(ex->gw->consensus) : NULL;
 }
 
@@ -79,8 +82,8 @@ static bool goes_past_consensus(const exchange *ex) {
 const char *backend_why_unlinked(const exchange *ex) {
         if (restore_wait_holds(ex))
                 return RESTORE_WAIT_TEXT;
-        bool store = ex->op->way == WAY_QUERY || (ex->op->way == WAY_READ && ipc_connector_link(ex->gw->store) == NULL);
-        return store ? "rq-store does not answer" : "rq-consensus does not answer";
+        return ex->op->way == WAY_QUERY || backend_lacks_store(ex) ? "rq-store does not answer"
+                                                                   : "rq-consensus does not answer";
 }
 
 static message_render render_of(const exchange *ex) {

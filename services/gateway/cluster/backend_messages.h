@@ -7,6 +7,7 @@
 /* NULL: the request has to wait, for the reason that backend_why_unlinked() gives. */
 ipc_link *backend_link_of(const exchange *ex);
 const char *backend_why_unlinked(const exchange *ex);
+bool backend_lacks_store(const exchange *ex); /* one of those reasons */
 
 /* link: of backend_link_of(). Notes the route in op->trip. Errors: RQ_EPIPE, RQ_ETOOBIG, and others for overload. */
 rq_err backend_send_message(exchange *ex, ipc_link *link, uint64_t left_us);

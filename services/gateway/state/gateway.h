@@ -33,6 +33,7 @@ enum {
         CREDIT_BYTES_MIN       = 32 * 1024,        /* credit is given back in steps of at least that */
         FILE_CREDIT_BYTES      = 2 * 1024 * 1024,  /* the same for a backup, with fewer turns for so many bytes */
         LINK_WAIT_MS           = 3000, /* how long a request that wasn't sent waits for a service that restarts */
+        STORE_RESTART_MS       = 10000, /* writes wait longer for the store, until it has been gone for this long */
         LOST_LINK_WAIT_MS      = 10000, /* how long a write waits for its result when its link to consensus broke */
         STATUS_WAIT_MS         = 1000,
         /* If there are too many requests, one whose body takes longer than this gives way. */
@@ -140,6 +141,7 @@ typedef struct gateway {
         ipc_connector *consensus, *store;
         ipc_connector *backup;        /* NULL: there are no automatic backups */
         service_seen seen_consensus, seen_store;
+        uint64_t store_gone_us;       /* when its link last broke, or this gateway started */
         node_view node;
         metrics metrics;
         usage_table usage;

@@ -2,6 +2,7 @@
 """Every refusal has a code in X-Rq-Error, and that code tells the truth about whether anything happened."""
 
 import base64
+import concurrent.futures
 import contextlib
 import itertools
 import json
@@ -16,7 +17,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import proxy_form
-from cluster_nodes import execute, led, query, signal_all, wait_for
+from cluster_nodes import LAUNCHER, execute, led, processes, query, signal_all, wait_for
 from session.hrana import Stream, ready
 from session.hrana import execute as statement
 
@@ -158,6 +159,31 @@ def a_store_that_hangs(c):
     wait_for("the writes with an unknown outcome", 60.0, lambda: {("write",), ("queued",)} <= set(query(node, "SELECT v FROM t")))
 
 
+@proxy_form.direct_only(proxy_form.CHOOSES_NODE)
+def a_store_that_stays_down(c):
+    """A write waits for a store that restarts. If none comes, the write is not done, so the client can take it to another node."""
+    cluster = c.started(3)
+    leader = led(cluster)
+    execute(leader, "CREATE TABLE t(v)")
+    node = next(node for node in cluster if node is not leader)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with frozen(processes(node, LAUNCHER)):
+            signal_all(node.find("rq-store"), signal.SIGKILL)
+            wait_for("the gateway notices", 60.0, lambda: "Lost the connection to rq-store" in node.log())
+            refused = [pool.submit(send, node, "POST", target, body) for target, body in (
+                ("/db/execute", ["INSERT INTO t VALUES('plain')"]), ("/db/request?session", ["INSERT INTO t VALUES('session')"]))]
+            for response in refused:
+                expect(c, "a write without a store", response.result(), 503, "UNAVAILABLE")
+        wait_for("the node works again", 60.0, lambda: send(node, "GET", "/readyz?sync").status == 200)
+        with frozen(processes(node, LAUNCHER)):
+            signal_all(node.find("rq-store"), signal.SIGKILL)
+            wait_for("the gateway notices again", 60.0, lambda: send(node, "GET", "/db/query?q=SELECT+1&level=none&timeout=100ms").status == 503)
+            patient = pool.submit(send, node, "POST", "/db/execute", ["INSERT INTO t VALUES('patient')"])
+            expect(c, "a read gives up earlier", send(node, "GET", "/db/query?q=SELECT+1"), 503, "UNAVAILABLE")
+        expect(c, "a write during a slow restart", patient.result(), 200, None)
+    c.check(query(leader, "SELECT v FROM t", "strong") == [("patient",)], "a refused write was done")
+
+
 def begin(node, *statements, params=""):
     return "/db/tx/" + json.loads(send(node, "POST", "/db/tx" + params, statements).body)["transaction"]
 
@@ -277,5 +303,5 @@ def losing_the_majority(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((wrong_requests, garbage_after_a_write, users, a_store_that_hangs, commits_that_wait_for_the_write_lock, reads_that_time_out,
+    sys.exit(cases.main((wrong_requests, garbage_after_a_write, users, a_store_that_hangs, a_store_that_stays_down, commits_that_wait_for_the_write_lock, reads_that_time_out,
                          a_load_ends_a_transaction, losing_the_majority), cases.Case, cases.arguments(__doc__).parse_args()))
