@@ -20,7 +20,7 @@ from rqnode import Tally
 
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "rq"
 TREES = {"llhttp": ("llhttp-9.4.3", "src/llhttp.c"), "musl": ("musl-1.2.3", "src/math/exp.c"), "sqlite": ("sqlite-3.53.4", "sqlite3.c"),
-         "pcre2": ("pcre2-10.46", "src/pcre2_match.c")}
+         "pcre2": ("pcre2-10.46", "src/pcre2_match.c"), "curl": ("curl-8.22.0", "lib/easy.c")}
 FAKE_APT = r"""#!/bin/sh
 for word; do
   case $word in Dir::Etc::sourcelist=*) grep -q ' mirror+file:/debian.list ' "${word#*=}" || exit 100 ;; esac
