@@ -141,7 +141,9 @@ static void reject(raft *r, const raft_message *m) {
 
 void raft_on_append(raft *r, const raft_message *m, const raft_entry *entries, const raft_append_verdict *v) {
         if (m->term < r->term) {
-                reject(r, m); /* it learns our term */
+                /* The sender learns our term. It may lead in that term by now, so the reply names no entry: it would
+                 * look like the rejection of a current append. */
+                raft_send(r, RAFT_MSG_APPEND_REPLY, m->from)->append_reply.rejected = true;
                 return;
         }
         hear_leader(r, m);

@@ -303,6 +303,27 @@ static void test_late_rejections_are_not_believed(void **state) {
         network_free(w);
 }
 
+static void test_the_rejection_of_an_earlier_term_names_no_entry(void **state) {
+        (void) state;
+        raft_configuration c = members("123", "");
+        network *w = network_new(3, &c);
+        for (raft_id id = 1; id <= 3; id++) {
+                write_log(w, id, "1122");
+                start(w, id);
+        }
+        elect(w, 1);
+        settle(w);
+        letter late = { .message = { .type = RAFT_MSG_APPEND, .from = 1, .to = 2, .term = 2,
+                                     .append = { .previous_index = 4, .previous_term = 2 } } };
+        (void) deliver_letter(w, &late);
+        assert_int_equal(w->wire_count, 1);
+        const raft_message *reply = &w->wire[0].message;
+        assert_true(reply->type == RAFT_MSG_APPEND_REPLY && reply->append_reply.rejected);
+        assert_int_equal(reply->term, raft_term_of(node_of(w, 1)->raft));
+        assert_int_equal(reply->append_reply.index, 0);
+        network_free(w);
+}
+
 /* Row 44: above match, but of a probe before the last one. */
 static void test_a_doubled_rejection_is_believed_once(void **state) {
         (void) state;
@@ -588,6 +609,7 @@ int main(void) {
                 cmocka_unit_test(test_the_leader_counts_itself_when_durable),
                 cmocka_unit_test(test_what_was_compacted_isnt_appended_again),
                 cmocka_unit_test(test_late_rejections_are_not_believed),
+                cmocka_unit_test(test_the_rejection_of_an_earlier_term_names_no_entry),
                 cmocka_unit_test(test_a_doubled_rejection_is_believed_once),
                 cmocka_unit_test(test_a_stalled_pipeline_recovers),
                 cmocka_unit_test(test_a_gap_in_the_stream_is_rejected),
