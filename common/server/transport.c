@@ -211,9 +211,7 @@ rq_err transport_init(transport *t, rq_loop *loop, int take_fd, transport_tls *s
                           .on_writable = on_writable,
                           .arg = arg };
         t->readable = event_new(rq_loop_base(loop), take_fd, EV_READ | EV_PERSIST, on_read_event, t);
-        t->writable = event_new(rq_loop_base(loop), take_fd, EV_WRITE | EV_PERSIST, on_write_event, t);
-        if (t->readable == NULL || t->writable == NULL || event_priority_set(t->readable, 0) != 0 ||
-            event_priority_set(t->writable, 0) != 0 || event_add(t->readable, NULL) != 0) {
+        if (t->readable == NULL || event_priority_set(t->readable, 0) != 0 || event_add(t->readable, NULL) != 0) {
                 transport_done(t);
                 return RQ_ENOMEM;
         }
@@ -410,6 +408,14 @@ size_t transport_queued(const transport *t) { return t->out.size - t->out_sent; 
 static void want_write(transport *t, bool wanted) {
         if (wanted == t->writing)
                 return;
+        if (t->writable == NULL) {
+                t->writable = event_new(event_get_base(t->readable), t->fd, EV_WRITE | EV_PERSIST, on_write_event, t);
+                if (t->writable == NULL) { /* out of memory: both sides see the connection end */
+                        (void) shutdown(t->fd, SHUT_RDWR);
+                        return;
+                }
+                (void) event_priority_set(t->writable, 0);
+        }
         t->writing = wanted;
         (void) (wanted ? event_add(t->writable, NULL) : event_del(t->writable));
 }

@@ -43,7 +43,8 @@ typedef struct transport {
         handshake_step *step;     /* not NULL: another thread has ssl */
         uint64_t owner;           /* in whose turn the handshake runs; the caller may set it after transport_init() */
         int handshake_errno;
-        struct event *readable, *writable;
+        struct event *readable;
+        struct event *writable;   /* NULL until a write has to wait, which most connections never do */
         struct event *reset;      /* NULL: resets are not watched. Owns a duplicate of fd */
         rq_buf out;
         size_t out_sent;      /* how many bytes of out the kernel has */

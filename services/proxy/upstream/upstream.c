@@ -290,7 +290,8 @@ void upstream_ticket_cancel(upstream_ticket *ticket) {
 static void stop_writing(upstream *u, int error) {
         u->write_errno = error != 0 ? error : EPIPE;
         u->transport.out.size = u->transport.out_sent = 0;
-        (void) event_del(u->transport.writable);
+        if (u->transport.writable != NULL)
+                (void) event_del(u->transport.writable);
         (void) shutdown(u->transport.fd, SHUT_RD);
         event_active(u->transport.readable, EV_READ, 0);
 }
