@@ -224,7 +224,12 @@ static bool is_elsewhere(const node_context *node, const peer_hello *from) {
  * be away for a moment, while this one is a copy of its folder elsewhere. */
 static peers_start refuse(struct old_copies *o, const peer_hello *from) {
         const starts_seen *seen = starts_find(&o->starts.file, &from->disk_uuid);
+        peers_view view;
         if (seen != NULL && seen->refused == (uint32_t) from->start.nonce)
+                return PEERS_START_OLD_COPY;
+        /* A slow link can deliver the HELLO of the node's own previous run late. The node itself follows that start. */
+        if (peers_view_of(o->node->peers, membership_raft_id(&from->disk_uuid), &view) &&
+            starts_follows(&view.start, &(start_mark) { from->start.number, from->start.nonce }))
                 return PEERS_START_OLD_COPY;
         if (!may_note(o, from))
                 return PEERS_START_LATER;

@@ -14,6 +14,11 @@ static bool remembers(const peer_start *start, const start_mark *known) {
         return ago > PEER_START_EARLIER || start->earlier[ago - 1] == (uint32_t) known->nonce;
 }
 
+bool starts_follows(const peer_start *start, const start_mark *earlier) {
+        return start->number > earlier->number && start->number - earlier->number <= PEER_START_EARLIER &&
+               remembers(start, earlier);
+}
+
 starts_verdict starts_compare(const start_mark *known, const peer_start *start) {
         if (start->number == 0)
                 return STARTS_SAME;

@@ -36,6 +36,8 @@ typedef enum starts_verdict {
 starts_verdict starts_judge(const starts_file *file, const rq_uuid *disk_uuid, const peer_start *start);
 /* Judges by the start that is known; number 0: none is. Pure. */
 starts_verdict starts_compare(const start_mark *known, const peer_start *start);
+/* Whether start lists that one among those before it. Pure. */
+bool starts_follows(const peer_start *start, const start_mark *earlier);
 /* What was seen of this disk; NULL: nothing. Borrowed until the next note. Pure. */
 const starts_seen *starts_find(const starts_file *file, const rq_uuid *disk_uuid);
 /* Notes a start in file. members (may be NULL) are kept when there isn't room for all. Pure. */
