@@ -41,6 +41,12 @@ static peer_profile profile_of(const Rq__Fetch *body) {
         return profile;
 }
 
+/* With its last FETCH, or a stream that was held back would still open at that position. */
+static void forget_stream(node_context *node) {
+        driver_store_gone(node->driver);
+        node->store.last_fetch = (stream_fetch) {0};
+}
+
 static rq_err on_fetch(void *arg, ipc_link *link, const ipc_frame *frame) {
         const parts *p = arg;
         (void) link;
@@ -64,8 +70,7 @@ static rq_err on_fetch(void *arg, ipc_link *link, const ipc_frame *frame) {
         divergence_on_fetch(p->divergence, &profile);
 
         if (fetch.from > 0 && snapshot_receipt_on_fetch(p->snapshot_receipt, fetch.from - 1, fetch.applied_term)) {
-                driver_store_gone(
-                        p->node->driver); /* The next APPLIED is about the snapshot, not about the old stream. */
+                forget_stream(p->node); /* the store is at the snapshot now, and asks again after the rebase */
                 return RQ_OK;
         }
         stuck_on_fetch(p->stuck);
@@ -206,8 +211,7 @@ static void on_store_down(void *arg, ipc_link *link) {
         storage_note_store_full(p->storage, false);
         p->node->store.damaged = p->node->store.blocked = false;
         store_relay_store_gone(p->store_relay);
-        driver_store_gone(p->node->driver);
-        p->node->store.last_fetch = (stream_fetch) {0};
+        forget_stream(p->node);
         feed_try_again(p->feed);
         snapshot_sends_store_gone(p->snapshot_sends);
         snapshot_receipt_store_gone(p->snapshot_receipt);
