@@ -1,7 +1,7 @@
 /* The settings of a database (docs/databases.md), declared in one table. Creation, forks, archives, restores, the
  * status and rqctl iterate it.
  *
- * A new switch belongs in the catalog. It needs a row in the table, its route in the gateway's endpoints.c, and its
+ * A new switch belongs in the catalog. It needs a row in the table, its route in proto/http_routes.h, and its
  * option and command in rqctl. No I/O. Any thread may call. */
 #ifndef RQ_DATABASE_SETTINGS_H
 #define RQ_DATABASE_SETTINGS_H

@@ -1,4 +1,4 @@
-"""What each endpoint requires of a user managed by access control, from the gateway's endpoint table."""
+"""What each endpoint requires of a user managed by access control, from the table of routes."""
 
 import re
 
@@ -6,7 +6,7 @@ from compiler import Compiler
 from markup import codes
 from sources import Build, SourceError
 
-TABLE = "services/gateway/api/endpoints.c"
+TABLE = "proto/http_routes.h"
 WORDING = {
     "ANYBODY": "no permission",
     "CLUSTER": "{}",
@@ -20,7 +20,7 @@ WORDING = {
 
 class Rules:
     def __init__(self, build: Build) -> None:
-        self.rows = Compiler(build).macro_table(TABLE, "ENDPOINTS", 6)
+        self.rows = Compiler(build).macro_table(TABLE, "HTTP_ROUTES", 6)
 
     def requirement(self, method: str, path: str) -> str:
         """The first matching row applies, as in the gateway."""

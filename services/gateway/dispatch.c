@@ -225,7 +225,7 @@ static bool enter_database(exchange *ex, failure_answer *ret_refusal) {
 /* A request about the node is served in any case, and a WebSocket is claimed by its hello. */
 static bool claim_connection(const exchange *ex) {
         return hrana_socket_is_offered(http_conn_request(ex->conn)) ||
-               http_conn_claim(ex->conn, ex->params.database) == NULL || endpoint_scope_of(ex->endpoint) == SCOPE_NODE;
+               http_conn_claim(ex->conn, ex->params.database) == NULL || ex->endpoint->scope == SCOPE_NODE;
 }
 
 /* False: the request was refused. */
@@ -273,7 +273,7 @@ static void on_database_known(exchange *ex, const failure_answer *refusal) {
         }
         const bool was_held = RQ_TAKE(ex->awaits_database, false);
         if (refusal == NULL) {
-                if (endpoint_scope_of(ex->endpoint) == SCOPE_NODE && !ex->rule.admits_tenants &&
+                if (ex->endpoint->scope == SCOPE_NODE && !ex->rule.admits_tenants &&
                     ex->endpoint->functions != &readyz_endpoint)
                         ex->params.database = DEFAULT_DATABASE;
                 begin_endpoint(ex);
@@ -503,7 +503,7 @@ static void admit(gateway *gw, http_conn *conn, const endpoint *e, const params 
 /* Whether a web page of another origin tries to write, or to open a WebSocket, and nobody has allowed that. Only
  * requests without a CORS preflight need this check: the browser itself stops the others. */
 static bool is_foreign(const gateway *gw, const endpoint *e, const http_request *request) {
-        return origin_is_foreign(&request->page, gw->config->http_allow_origin) && !endpoint_only_reads(e) &&
+        return origin_is_foreign(&request->page, gw->config->http_allow_origin) && !endpoint_has(e, TRAIT_ONLY_READS) &&
                (hrana_socket_is_offered(request) ||
                 (request->method == METHOD_POST && origin_skips_preflight(request->content_type)));
 }

@@ -1,4 +1,4 @@
-/* Routes HTTP requests to the endpoints of api/endpoints.c, after the checks that all of them share. */
+/* Routes HTTP requests to the endpoints of proto/http_routes.h, after the checks that all of them share. */
 #ifndef RQ_GATEWAY_DISPATCH_H
 #define RQ_GATEWAY_DISPATCH_H
 

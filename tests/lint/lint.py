@@ -514,13 +514,16 @@ def python_names():
 
 def openapi_is_the_api():
     """docs/openapi.yaml has each path, method and permission of the gateway's table, and no other."""
-    name, table = "docs/openapi.yaml", (ROOT / "services/gateway/api/endpoints.c").read_text()
+    name, table = "docs/openapi.yaml", (ROOT / "proto/http_routes.h").read_text()
     wanted, told = {}, {}
-    for path, match, methods, needs in re.findall(r'ROW\(\w+,\s*"([^"]*)",\s*(\w+),\s*([A-Z |]+),[\s\\]*(EVERYBODY|ANY_USER|MAY[^,]+?)\s*,', table):
+    rows = re.findall(r'ROW\(\w+,\s*"([^"]*)",\s*(\w+),\s*([A-Z |&~()]+),[\s\\]*(EVERYBODY|ANY_USER|MAY[^,]+?)\s*,', table)
+    check(len(rows) == table.count(" ROW("), f"{name}: some rows of proto/http_routes.h aren't recognized")
+    for path, match, methods, needs in rows:
+        if "~" in methods and needs == "EVERYBODY":  # the redirect for all other methods
+            continue
         permissions = ", ".join(re.findall(r"MAY\((\w+)\)", needs)).lower().replace("_", "-")
         for method in re.findall(r"\w+", "GET" if methods.strip() == "ANY" else methods):
             wanted.setdefault((path or "/", match), {})[method.lower()] = permissions
-    check(len(wanted) >= table.count('ROW(') // 2, f"{name}: the rows of the gateway's table aren't found any more")
     path = method = ""
     for line in (ROOT / name).read_text().split("\ncomponents:")[0].splitlines():
         if m := re.match(r"  (/\S*):$", line):

@@ -47,7 +47,7 @@ static void refuse_parameter(http_conn *conn, const char *problem) {
 }
 
 bool database_request_check(http_conn *conn, const endpoint *e, const params *p) {
-        const endpoint_scope scope = endpoint_scope_of(e);
+        const endpoint_scope scope = e->scope;
         char problem[PARAM_WARNING_BYTES];
         if (scope == SCOPE_CLUSTER || (scope == SCOPE_CATALOG && p->base_bytes > 0))
                 http_refuse(conn, 404, ERROR_NOT_FOUND,
@@ -84,7 +84,7 @@ const char *database_request_name(const exchange *ex) {
 
 void database_request_resolve(exchange *ex, database_resolved *done) {
         const params *p = &ex->params;
-        const endpoint_scope scope = endpoint_scope_of(ex->endpoint);
+        const endpoint_scope scope = ex->endpoint->scope;
         const bool has_state = p->session.size > 0 || p->named.size > 0;
         if (scope == SCOPE_CATALOG || database_name_is_default(p->database_name))
                 done(ex, NULL);

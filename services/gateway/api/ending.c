@@ -9,7 +9,7 @@
 
 enum { BODY_BYTES_MAX = 64 * 1024 };
 
-extern const endpoint_functions tx_endpoint, session_end_endpoint, branch_end_endpoint, requests_endpoint;
+extern const endpoint_functions tx_endpoint;
 
 void ending_refuse(exchange *ex, resource_id id, bool closes) {
         const http_head head = { .status = 503, .error = ERROR_OVERLOADED, .retry_after_s = 1,
@@ -25,15 +25,10 @@ void ending_refuse(exchange *ex, resource_id id, bool closes) {
         http_refuse_with(conn, head, text);
 }
 
-static bool certainly_ends(const endpoint *e) {
-        return e->functions == &session_end_endpoint || e->functions == &branch_end_endpoint ||
-               e->functions == &requests_endpoint;
-}
-
 /* Each of these reaches ending_confirm(), unless it is refused before. */
 static bool may_end(const exchange *ex) {
         const params *p = &ex->params;
-        if (endpoint_scope_of(ex->endpoint) != SCOPE_STATEMENTS || p->has_branch ||
+        if (ex->endpoint->scope != SCOPE_STATEMENTS || p->has_branch ||
             http_conn_request(ex->conn)->content_length > BODY_BYTES_MAX)
                 return false;
         return ex->endpoint->functions == &tx_endpoint || ex->endpoint->refusal == REFUSAL_HRANA ||
@@ -41,7 +36,7 @@ static bool may_end(const exchange *ex) {
 }
 
 bool ending_admit(exchange *ex, resource_id exceeded) {
-        const bool is_certain = certainly_ends(ex->endpoint);
+        const bool is_certain = endpoint_has(ex->endpoint, TRAIT_FREES);
         if (!is_certain && !may_end(ex)) {
                 ending_refuse(ex, exceeded, false);
                 return false;

@@ -1,29 +1,11 @@
 #include "api/misplaced_name.h"
 
-#include "api/endpoints.h"
 #include "catalog_names.h"
 #include "cluster/database_names.h"
 #include "core/param_warnings.h"
+#include "request/endpoint.h"
 #include "server/fields.h"
 #include "server/namespace.h"
-
-extern const endpoint_functions load_endpoint, boot_endpoint, undo_endpoint, undo_look_endpoint, forget_endpoint,
-        history_endpoint, pages_endpoint, changes_switch_endpoint, foreign_keys_endpoint, foreign_keys_switch_endpoint,
-        foreign_keys_check_endpoint, stats_reset_endpoint, catalog_switch_endpoint, restore_endpoint;
-
-/* These replace, copy or configure a whole database, so a mistyped name is refused too. */
-static bool is_administrative(const endpoint *e) {
-        static const endpoint_functions *const all[] = {
-                &load_endpoint, &boot_endpoint, &undo_endpoint, &undo_look_endpoint, &forget_endpoint,
-                &history_endpoint, &backup_endpoint, &pages_endpoint, &changes_switch_endpoint, &foreign_keys_endpoint,
-                &foreign_keys_switch_endpoint, &foreign_keys_check_endpoint, &stats_reset_endpoint,
-                &catalog_switch_endpoint, &restore_endpoint,
-        };
-        for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-                if (e->functions == all[i])
-                        return true;
-        return false;
-}
 
 static bool is(rq_bytes text, const char *word) { return rq_bytes_equal(text, rq_bytes_text(word)); }
 
@@ -35,9 +17,10 @@ static bool may_name_another(rq_bytes text) {
 /* Other values stay ignored: programs of version 0.3 may send any. */
 static bool is_in_parameter(const exchange *ex, rq_bytes names) {
         const params *p = &ex->params;
-        if (catalog_names_have(names, p->misplaced_name) || (p->databases.size > 0 && is_administrative(ex->endpoint)))
+        const bool is_whole = endpoint_has(ex->endpoint, TRAIT_WHOLE_DATABASE);
+        if (catalog_names_have(names, p->misplaced_name) || (p->databases.size > 0 && is_whole))
                 return true;
-        if (p->unknown_count == 0 || !is_administrative(ex->endpoint))
+        if (p->unknown_count == 0 || !is_whole)
                 return false;
         for (size_t i = 0; i < p->unknown_count; i++) {
                 const rq_bytes key = p->unknown[i], value = p->unknown_values[i];
@@ -48,11 +31,10 @@ static bool is_in_parameter(const exchange *ex, rq_bytes names) {
         return p->misplaced_name.size > 0 && !is(p->misplaced_name, "main");
 }
 
-/* As in rqlite, these endpoints ignore the rest of their path, which is a file's name with curl -T or -O. */
 static bool is_in_path(const exchange *ex, rq_bytes names, rq_bytes path) {
         const endpoint *e = ex->endpoint;
         const size_t size = strlen(e->route.path);
-        if (path.size <= size || (!endpoint_takes_branch(e) && e->functions != &load_endpoint))
+        if (path.size <= size || !endpoint_has(e, TRAIT_IGNORES_FILE_NAME))
                 return false;
         for (rq_bytes rest = rq_bytes_of(path.data + size, path.size - size); rest.size > 0;) {
                 const rq_bytes segment = field_take(&rest, '/');
@@ -102,7 +84,7 @@ bool misplaced_name_check(exchange *ex, rq_bytes path) {
         const rq_bytes names = database_names_announced(ex->gw->names);
         if (names.size == 0 && ex->params.unknown_count == 0 && path.size <= strlen(ex->endpoint->route.path))
                 return true;
-        const endpoint_scope scope = endpoint_scope_of(ex->endpoint);
+        const endpoint_scope scope = ex->endpoint->scope;
         const bool has_data = scope == SCOPE_STATEMENTS || scope == SCOPE_DATABASE;
         const char *problem = has_data ? find_problem(ex, names, path) : NULL;
         if (problem != NULL)

@@ -34,7 +34,7 @@ bool request_end(exchange *ex, const failure_answer *why) {
 
 /* Requests below /databases/NAME that create or change a database have its number, too. */
 static bool uses_its_database(const exchange *ex) {
-        const endpoint_scope scope = endpoint_scope_of(ex->endpoint);
+        const endpoint_scope scope = ex->endpoint->scope;
         return scope == SCOPE_DATABASE || scope == SCOPE_STATEMENTS;
 }
 

@@ -1,5 +1,5 @@
 /* Which paths and methods are answered, and who may ask. Knows nothing of bodies and parameters.
- * The table of all routes is in api/endpoints.c. Matching is literal and case-sensitive, and no
+ * The table of all routes is in proto/http_routes.h. Matching is literal and case-sensitive, and no
  * path is cleaned. Most paths match as prefixes (docs/reference/http-api.md#paths). */
 #ifndef RQ_GATEWAY_ROUTE_H
 #define RQ_GATEWAY_ROUTE_H

@@ -1,4 +1,4 @@
-/* An endpoint is a row of the table in api/endpoints.c, and functions in a file of api/. dispatch.c calls them. An
+/* An endpoint is a row of proto/http_routes.h, and functions in a file of api/. dispatch.c calls them. An
  * endpoint never calls another one: what several need belongs in a lower layer. */
 #ifndef RQ_GATEWAY_ENDPOINT_H
 #define RQ_GATEWAY_ENDPOINT_H
@@ -38,13 +38,35 @@ typedef enum refusal_form {
         REFUSAL_HRANA, /* the same, and its clients are libSQL's, over HTTP */
 } refusal_form;
 
+/* What an endpoint does with a request that names a database. */
+typedef enum endpoint_scope {
+        SCOPE_CLUSTER,    /* refuses it */
+        SCOPE_CATALOG,    /* finds the names in its own path */
+        SCOPE_NODE,       /* touches no data, and needs the name to exist. Only /status and /readyz get its number */
+        SCOPE_DATABASE,   /* gets a confirmed number in params.database */
+        SCOPE_STATEMENTS, /* may get a hint (cluster/database_names.h) */
+} endpoint_scope;
+
+typedef enum endpoint_trait {
+        TRAIT_ONLY_READS        = 1 << 0, /* whatever the method */
+        TRAIT_TAKES_AS_OF       = 1 << 1,
+        TRAIT_TAKES_BRANCH      = 1 << 2,
+        TRAIT_WHOLE_DATABASE    = 1 << 3, /* replaces, copies or configures one, so a mistyped name is refused too */
+        TRAIT_IGNORES_FILE_NAME = 1 << 4, /* as in rqlite: curl -T and -O append one to the path */
+        TRAIT_FREES             = 1 << 5, /* ends a session, branch or request, so it is admitted above the limits */
+} endpoint_trait;
+
 struct endpoint {
         route route;
         refusal_form refusal;
         uint64_t body_bytes_max;
         unsigned waits_for;       /* whose documents must have come before complete() is called: documents.h */
+        endpoint_scope scope;
+        unsigned traits;
         const endpoint_functions *functions;
 };
+
+static inline bool endpoint_has(const endpoint *e, endpoint_trait trait) { return (e->traits & trait) != 0; }
 
 /* @libsql/client shows the text of a refusal only if its type has no charset. */
 #define LIBSQL_TEXT "text/plain"

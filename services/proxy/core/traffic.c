@@ -5,71 +5,49 @@
 #include "base/duration.h"
 #include "catalog.h"
 #include "core/query.h"
+#include "http_routes.h"
 #include "server/fields.h"
 #include "server/http_method.h"
 #include "session_notes.h"
 
 enum { NAME_BYTES = TRAFFIC_NAME_BYTES, TRANSACTION_TOKEN_BYTES = 1 + 32 /* "t" and the transaction's id */ };
-enum { GET = METHOD_GET, POST = METHOD_POST, PUT = METHOD_PUT, DELETE = METHOD_DELETE };
-enum { PROBE = METHOD_GET | METHOD_HEAD | METHOD_OPTIONS }; /* HAProxy checks with OPTIONS by default */
-enum { EXACT = 1, DATA = 2, PROTOBUF = 4, NODES = 8, MIXED = 16, VERSION = 32 };
-enum { HRANA_1 = 64, BEFORE_HRANA = 128, MIRROR = 256 }; /* further flags */
+enum { GET = METHOD_GET, HEAD = METHOD_HEAD, POST = METHOD_POST, PUT = METHOD_PUT, DELETE = METHOD_DELETE };
+enum { ANY = METHOD_ANY, PROBE = GET | HEAD | METHOD_OPTIONS }; /* HAProxy checks with OPTIONS by default */
 
-/* The first match counts. As in a node, most paths match as prefixes. */
+enum {
+        UNCLASSIFIED = 1 << 0, /* never matches, so one of the last two rows does */
+        NAMES_STATE  = 1 << 1, /* /NAME follows the path, except in the POST that creates the state */
+        DATA         = 1 << 2, /* this and the following ones set members of struct traffic: see read_route() */
+        PROTOBUF     = 1 << 3,
+        NODES        = 1 << 4,
+        MIXED        = 1 << 5,
+        VERSION      = 1 << 6,
+        HRANA_1      = 1 << 7,
+        BEFORE_HRANA = 1 << 8,
+        MIRROR       = 1 << 9,
+};
+
+#define PROXY(kind_, flags_) .kind = TRAFFIC_##kind_, .flags = (flags_)
+#define BY_METHOD            .flags = UNCLASSIFIED
+
+/* The first match counts. */
 static const struct route {
         const char *path;
+        enum { EXACT, PREFIX } match;
         unsigned methods;
         traffic_kind kind;
         unsigned flags;
 } routes[] = {
-        { "/db/execute",           POST,       TRAFFIC_WRITE,          DATA },
-        { "/db/query",             GET | POST, TRAFFIC_READ,           DATA },
-        { "/db/request",           POST,       TRAFFIC_WRITE,          DATA | MIXED },
-        { "/v2/pipeline",          POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT },
-        { "/v3/pipeline",          POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT },
-        { "/v3/cursor",            POST,       TRAFFIC_HRANA_CURSOR,   DATA | EXACT },
-        { "/v3-protobuf/pipeline", POST,       TRAFFIC_HRANA_PIPELINE, DATA | EXACT | PROTOBUF },
-        { "/v3-protobuf/cursor",   POST,       TRAFFIC_HRANA_CURSOR,   DATA | EXACT | PROTOBUF },
-        { "/v1/execute",           POST,       TRAFFIC_WRITE,          DATA | EXACT | MIXED | HRANA_1 },
-        { "/v1/batch",             POST,       TRAFFIC_WRITE,          DATA | EXACT | MIXED | HRANA_1 },
-        { "/",                     POST,       TRAFFIC_WRITE,          DATA | EXACT | BEFORE_HRANA },
-        { "/db/tx",                POST,       TRAFFIC_TX_BEGIN,       DATA | EXACT },
-        { "/db/tx/",               POST,       TRAFFIC_TX_BEGIN,       DATA | EXACT },
-        { "/db/tx/",               POST,       TRAFFIC_TX_STEP,        0 },
-        { "/db/tx/",               DELETE,     TRAFFIC_TX_ROLLBACK,    0 },
-        { "/session",              POST,       TRAFFIC_SESSION_NEW,    EXACT },
-        { "/session/",             DELETE,     TRAFFIC_SESSION_END,    0 },
-        { "/db/branches",          POST,       TRAFFIC_BRANCH_NEW,     DATA | EXACT },
-        { "/db/changes",           GET,        TRAFFIC_CHANGES,        EXACT },
-        { "/changes",              GET,        TRAFFIC_CHANGES,        EXACT },
-        { "/drain",                GET | POST | DELETE, TRAFFIC_ONE_NODE, EXACT },
-        { "/consistency",          GET | POST, TRAFFIC_ONE_NODE,       EXACT },
-        { "/requests",             GET | DELETE, TRAFFIC_ONE_NODE,     0 },
-        { "/snapshot",             POST,       TRAFFIC_ONE_NODE,       EXACT },
-        { "/db/stats",             DELETE,     TRAFFIC_ONE_NODE,       EXACT },
-        { "/metrics",              GET,        TRAFFIC_ONE_NODE,       EXACT },
-        { "/db/sql",               POST,       TRAFFIC_LOOKUP,         0 },
-        { "/db/load",              POST | PUT, TRAFFIC_UPLOAD,         0 },
-        { "/boot",                 POST | PUT, TRAFFIC_UPLOAD,         EXACT },
-        { "/db/backup",            GET,        TRAFFIC_DOWNLOAD,       DATA },
-        { "/dump",                 GET,        TRAFFIC_DOWNLOAD,       DATA | EXACT },
-        { "/backup",               GET,        TRAFFIC_DOWNLOAD,       DATA | EXACT },
-        { "/db/pages",             POST,       TRAFFIC_DOWNLOAD,       EXACT | MIRROR },
-        { "/export/",              GET,        TRAFFIC_DOWNLOAD,       0 },
-        { "/nodes",                GET,        TRAFFIC_LOOKUP,         NODES },
-        { "/leader",               GET,        TRAFFIC_LOOKUP,         NODES | EXACT },
-        { "/v2",                   GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
-        { "/v3",                   GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
-        { "/v3-protobuf",          GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
-        { "/version",              GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
-        { "/health",               GET,        TRAFFIC_LOOKUP,         VERSION | EXACT },
-        { "/v1/namespaces/",       POST | DELETE, TRAFFIC_CATALOG,     0 },
-        { "/proxy/status",         GET | METHOD_HEAD, TRAFFIC_PROXY_STATUS, EXACT },
-        { "/proxy/readyz",         PROBE,      TRAFFIC_PROXY_READY,  EXACT },
-        { "/proxy/livez",          PROBE,      TRAFFIC_PROXY_LIVE,   EXACT },
-        { "/proxy/",               METHOD_ANY, TRAFFIC_PROXY_UNKNOWN,  0 },
-        { "",                      GET | METHOD_HEAD | METHOD_OPTIONS, TRAFFIC_LOOKUP, 0 },
-        { "",                      METHOD_ANY, TRAFFIC_ADMINISTRATION, 0 },
+#define ROW(name, path, match, methods, needs, rule, refusal, body, waits, scope, traits, proxy)                       \
+        { path, match, methods, proxy },
+        HTTP_ROUTES(ROW)
+#undef ROW
+        { "/proxy/status", EXACT,  GET | HEAD, PROXY(PROXY_STATUS, 0) },
+        { "/proxy/readyz", EXACT,  PROBE,      PROXY(PROXY_READY, 0) },
+        { "/proxy/livez",  EXACT,  PROBE,      PROXY(PROXY_LIVE, 0) },
+        { "/proxy/",       PREFIX, ANY,        PROXY(PROXY_UNKNOWN, 0) },
+        { "",              PREFIX, PROBE,      PROXY(LOOKUP, 0) },
+        { "",              PREFIX, ANY,        PROXY(ADMINISTRATION, 0) },
 };
 
 /* FNV-1a. Only names that a node has issued are ever stored under a key, and those are random. */
@@ -237,24 +215,35 @@ uint64_t traffic_session_url_key(rq_bytes prefix) {
         return t.state_key;
 }
 
+/* On a match, *rest is what follows the route's path, and its slash with NAMES_STATE. */
+static bool matches(const struct route *r, unsigned method, rq_bytes path, rq_bytes *rest) {
+        *rest = path;
+        if ((r->methods & method) == 0 || (r->flags & UNCLASSIFIED) != 0 || !query_take_prefix(rest, r->path))
+                return false;
+        if ((r->flags & NAMES_STATE) != 0)
+                return query_take_prefix(rest, "/") || (rest->size == 0 && method == POST);
+        return r->match == PREFIX || rest->size == 0;
+}
+
 static void read_route(traffic *t, unsigned method, rq_bytes path) {
         char plain[NAME_BYTES];
         const struct route *r = routes;
-        rq_bytes rest = path;
-        while ((r->methods & method) == 0 || !query_take_prefix(&rest, r->path) ||
-               ((r->flags & EXACT) != 0 && rest.size > 0)) {
-                rest = path;
+        rq_bytes rest;
+        while (!matches(r, method, path, &rest))
                 r++;
-        }
         t->errors = (r->flags & HRANA_1) != 0        ? ERRORS_HRANA
                     : (r->flags & BEFORE_HRANA) != 0 ? ERRORS_BEFORE_HRANA : ERRORS_TEXT;
         t->kind = r->kind;
         t->is_data = (r->flags & DATA) != 0;
         t->may_only_read = (r->flags & MIXED) != 0;
-        t->is_version_check = (r->flags & VERSION) != 0;
+        t->is_version_check = (r->flags & VERSION) != 0 && method == GET;
         t->is_mirror = (r->flags & MIRROR) != 0;
         t->lists_nodes = (r->flags & NODES) != 0;
         t->is_protobuf = (r->flags & PROTOBUF) != 0;
+        if (t->kind == TRAFFIC_TX_BEGIN && (method == DELETE || rest.size > 0)) {
+                t->kind = method == DELETE ? TRAFFIC_TX_ROLLBACK : TRAFFIC_TX_STEP;
+                t->is_data = false;
+        }
         if (t->is_session_url)
                 return;
         if (t->kind == TRAFFIC_TX_STEP || t->kind == TRAFFIC_TX_ROLLBACK) {

@@ -25,7 +25,7 @@ PIPELINE = {"requests": [{"type": "execute", "stmt": {"sql": "SELECT 1"}}, {"typ
 BATCH = {"batch": {"steps": [{"stmt": {"sql": "SELECT 1"}}]}}
 ANYBODY, GRANT = "", "any privilege"
 
-# The row of api/endpoints.c, a request, and what it needs. A request may fail for another reason once it is admitted.
+# The row of proto/http_routes.h, a request, and what it needs. A request may fail for another reason once it is admitted.
 DOORS = [
     ("execute", "POST", "/db/execute", READ, GRANT), ("query", "POST", "/db/query", READ, GRANT),
     ("query", "POST", "/db/query?fmt=csv", READ, GRANT), ("query", "POST", "/db/query?as_of=-1s", READ, "past"),
@@ -84,7 +84,7 @@ def refusal(response):
 
 
 def every_route(c):
-    with open(os.path.join(cases.ROOT, "services/gateway/api/endpoints.c")) as f:
+    with open(os.path.join(cases.ROOT, "proto/http_routes.h")) as f:
         rows = set(re.findall(r"^ +ROW\((\w+), +\"", f.read(), re.M))
     untested = rows - OPEN_ROWS - {door[0] for door in DOORS}
     c.check(not untested, f"endpoints without a case in DOORS: {untested}")

@@ -225,7 +225,7 @@ CATALOG = {"database_list", "database_show", "database_change", "namespaces"}
 
 def rows():
     """(name, path, methods) of each row of the gateway's table."""
-    with open(os.path.join(cases.ROOT, "services/gateway/api/endpoints.c")) as source:
+    with open(os.path.join(cases.ROOT, "proto/http_routes.h")) as source:
         found = re.findall(r'ROW\((\w+),\s*"([^"]*)",\s*\w+,\s*([A-Z |&~]+),', source.read())
     return [(name, path, ["GET", "PUT", "DELETE"] if "ANY" in methods else re.findall(r"\w+", methods)) for name, path, methods in found]
 

@@ -192,7 +192,8 @@ static void test_any_header(void **state) {
         }
 }
 
-/* Every route says who may: nothing is open by being forgotten. */
+/* Nothing is open by being forgotten. For routes that are not listed here, tests/lint/lint.py compares the permission
+ * with docs/openapi.yaml. */
 static void test_every_route_has_a_permission(void **state) {
         static const struct { const char *path; rq_permissions needs; } rows[] = {
                 { "/db/execute", RQ_MAY_EXECUTE }, { "/db/query", RQ_MAY_QUERY },
@@ -236,18 +237,12 @@ static void test_every_route_has_a_permission(void **state) {
         (void) state;
         for (size_t i = 0; (e = endpoint_at(i)) != NULL; i++) {
                 const route *r = &e->route;
-                bool known = false;
                 if (r->needs == ROUTE_OPEN) /* pages that only lead elsewhere, or say that a protocol is spoken */
                         assert_true(strlen(r->path) <= 1 || strncmp(r->path, "/v", 2) == 0 ||
                                     strcmp(r->path, "/health") == 0 ||
                                     (strcmp(r->path, "/console") == 0 && r->match == MATCH_EXACT));
                 else
                         assert_true(r->needs != 0 && ((r->needs & RQ_MAY_ALL) == 0 || r->needs == RQ_MAY_ALL));
-                for (size_t k = 0; k < sizeof rows / sizeof rows[0]; k++)
-                        known = known || endpoint_find(rq_bytes_text(rows[k].path), r->methods) == e;
-                if (!known)
-                        print_error("%s: say here who may\n", r->path);
-                assert_true(known);
         }
         for (size_t k = 0; k < sizeof rows / sizeof rows[0]; k++)
                 assert_int_equal(endpoint_find(rq_bytes_text(rows[k].path), METHOD_ANY)->route.needs, rows[k].needs);
