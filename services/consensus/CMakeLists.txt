@@ -6,10 +6,9 @@ function(rq_consensus_library name)
   target_include_directories(${name} PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 endfunction()
 
-# The core links nothing and sees base/err.h only: what it needs from outside
-# comes as an event.
+# Of rq_base, the core uses only base/err.h and base/assert.h: what it needs from outside comes as an event.
 rq_consensus_library(rq_raft raft)
-target_include_directories(rq_raft PRIVATE ${CMAKE_SOURCE_DIR}/common)
+target_link_libraries(rq_raft PRIVATE rq_base)
 
 rq_consensus_library(rq_consensus_core core)
 target_link_libraries(rq_consensus_core PUBLIC rq_raft rq_base rq_proto rq_share)

@@ -15,10 +15,10 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-TARGETS = ("json_body", "http", "hrana", "load_file", "params", "ipc", "log_recover", "peer_link", "peer_tls", "peer_message", "state_file", "record", "database_header",
+TARGETS = ("json_body", "http", "hrana", "load_file", "params", "ipc", "consensus_raft", "log_recover", "peer_link", "peer_tls", "peer_message", "state_file", "record", "database_header",
            "backup_segment", "proxy_hrana", "proxy_texts", "gateway_credentials")
 # Above it an input is mostly repetition; bodies of requests are the exception.
-MAX_LEN = {"database_header": 256, "json_body": 8192, "http": 8192, "log_recover": 16384, "ipc": 8192, "peer_link": 8192, "peer_tls": 8192}
+MAX_LEN = {"database_header": 256, "consensus_raft": 512, "json_body": 8192, "http": 8192, "log_recover": 16384, "ipc": 8192, "peer_link": 8192, "peer_tls": 8192}
 
 
 def build(folder, hasty):

@@ -80,7 +80,7 @@ def include_direction():
                 check(not other, f"{where}: a service never includes another")
 
 
-RAFT_MAY = {"stdint.h", "stdbool.h", "stddef.h", "string.h", "assert.h", "base/err.h"}
+RAFT_MAY = {"stdint.h", "stdbool.h", "stddef.h", "string.h", "base/assert.h", "base/err.h"}
 
 
 def raft_is_pure():
@@ -214,6 +214,14 @@ def libraries_have_one_user():
         for line, _, name in includes(path):
             home = {"curl/curl.h": "common/http/", "systemd/sd-daemon.h": "common/service/", "zmq.h": "common/ipc/ipc_dealer.c"}.get(name, "")
             check(rel(path).startswith(home), f"{rel(path)}:{line}: only {home} may include {name}")
+
+
+def assertions_stay_on():
+    """The packages are built with NDEBUG, which removes libc's assert()."""
+    for path in SOURCES:
+        text = path.read_text()
+        found = re.search(r"<assert\.h>|\bassert(?:_perror)?\(|\bNDEBUG\b", text)
+        check(not found, f"{rel(path)}:{text.count(chr(10), 0, found.start()) + 1 if found else 0}: use rq_assert() of base/assert.h, which stays on in the packages")
 
 
 VERSION_HEADERS = ("common/ipc/ipc_versions.h", "services/consensus/peer/peer_versions.h", "proto/feature_levels.h")
@@ -549,7 +557,7 @@ def error_codes_are_documented() -> None:
 
 
 def main():
-    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, consensus_has_parts, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
+    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, consensus_has_parts, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, assertions_stay_on, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
                  flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
                  tops_are_small, references_resolve, pages_are_sound, pages_that_are_named, python_names, error_codes_are_documented, openapi_is_the_api):
         rule()

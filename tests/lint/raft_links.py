@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""The core of Raft calls nothing but what a compiler inserts, and has no state of its own. Usage: raft_links.py librq_raft.a"""
+"""The core of Raft calls nothing but rq_assert() and what a compiler inserts, and has no state of its own. Usage: raft_links.py librq_raft.a"""
 
 import re
 import subprocess
 import sys
 
-ALLOWED = {"memcpy", "memmove", "memset", "memcmp", "__assert_fail", "__stack_chk_fail"}
+ALLOWED = {"memcpy", "memmove", "memset", "memcmp", "rq_assert_failed", "__stack_chk_fail"}
 
 
 def symbols(option: str) -> list[tuple[str, str]]:

@@ -1,9 +1,9 @@
 /* raft_step: judges a message, routes an event to whom it concerns; and queries. */
 #include "raft/raft.h"
 
-#include <assert.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "raft/raft_check.h"
 #include "raft/raft_members.h"
 #include "raft/raft_state.h"
@@ -17,6 +17,8 @@ size_t raft_bytes(const raft_options *options) {
 
 static bool options_are_valid(const raft_options *o) {
         if (o->id == 0 || o->read_round_first == 0 || o->base_term > o->term)
+                return false;
+        if (o->term > RAFT_NUMBER_MAX || o->base_index > RAFT_NUMBER_MAX)
                 return false;
         if (o->tail_entries_max < 2 || (o->tail_entries_max & (o->tail_entries_max - 1)) != 0)
                 return false;
@@ -73,7 +75,7 @@ rq_err raft_init(void *memory, const raft_options *options, const raft_configura
 
 rq_err raft_restore(raft *r, raft_term term, raft_index last, uint64_t uncommitted_bytes) {
         /* The term was durable before the first entry of it was written. */
-        if (term > r->term)
+        if (term > r->term || last > RAFT_NUMBER_MAX)
                 return RQ_ECORRUPT;
         rq_err e = raft_trail_restore(&r->trail, term, last, uncommitted_bytes);
         if (e < 0)
@@ -97,8 +99,7 @@ rq_err raft_restore_configuration(raft *r, raft_index index, const raft_configur
 rq_err raft_restored(raft *r) {
         if (r->commit > r->trail.last)
                 return RQ_ECORRUPT;
-        assert(raft_check(r) == NULL);
-        return RQ_OK;
+        return raft_check(r) == NULL ? RQ_OK : RQ_ECORRUPT;
 }
 
 void raft_output_reset(raft_output *out) {
@@ -138,7 +139,7 @@ void raft_persist_entries(raft *r, raft_index first) {
 
 /* A step has at most one of each kind of message for each member. */
 raft_message *raft_send(raft *r, raft_message_type type, raft_id to) {
-        assert(r->out->message_count < RAFT_STEP_MESSAGES_MAX);
+        rq_assert(r->out->message_count < RAFT_STEP_MESSAGES_MAX);
         raft_message *m = &r->out->messages[r->out->message_count++];
         memset(m, 0, sizeof *m);
         m->type = type;
@@ -286,7 +287,7 @@ static void route(raft *r, const raft_message *m, const raft_entry *entries, con
 
 static rq_err step_message(raft *r, const raft_message *m, const raft_entry *entries) {
         raft_append_verdict verdict = {0};
-        if (m->to != r->o.id || m->from == 0 || m->from == r->o.id || contradicts_us(r, m))
+        if (m->to != r->o.id || m->from == 0 || m->from == r->o.id || m->term > RAFT_NUMBER_MAX || contradicts_us(r, m))
                 return RQ_EPROTO;
         if (m->type == RAFT_MSG_APPEND && m->term >= r->term) {
                 rq_err e = raft_judge_append(r, m, entries, &verdict);
@@ -358,7 +359,6 @@ rq_err raft_step(raft *r, const raft_event *event, raft_output *out) {
         if (out->appended_configuration != NULL)
                 out->appended_configuration = raft_configuration_in_use(r); /* it may have moved */
         r->out = NULL;
-        assert(raft_check(r) == NULL);
         return e;
 }
 

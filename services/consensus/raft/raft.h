@@ -163,12 +163,12 @@ rq_err raft_init(void *memory, const raft_options *options, const raft_configura
 
 /* The recovered log, run by run; then its configurations, in order.
  * Errors: those of raft_trail_restore(); RQ_ECORRUPT: entries of a term that
- * the hard state has never reached. */
+ * the hard state has never reached, or an index above RAFT_NUMBER_MAX. */
 rq_err raft_restore(raft *r, raft_term term, raft_index last, uint64_t uncommitted_bytes);
 rq_err raft_restore_configuration(raft *r, raft_index index, const raft_configuration *configuration);
 
 /* Must be called when recovery is complete. Errors: RQ_ECORRUPT: the log ends
- * below what was known to be committed. */
+ * below what was known to be committed, or the recovered state breaks an invariant. */
 rq_err raft_restored(raft *r);
 
 /* On an error nothing has changed but the clock.

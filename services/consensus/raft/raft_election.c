@@ -1,8 +1,8 @@
 /* Elections: standing, voting, stepping down (thesis 3.4, 3.6.1; pre-vote and the
  * protection of a live leader 4.2.3, 9.6; transfer 3.10). */
-#include <assert.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "raft/raft_members.h"
 #include "raft/raft_state.h"
 
@@ -27,7 +27,7 @@ void raft_draw_election_timeout(raft *r) {
 }
 
 static void enter_term(raft *r, raft_term term) {
-        assert(term > r->term);
+        rq_assert(term > r->term);
         r->term = term;
         r->vote = 0; /* only because the term has risen: a vote is for a whole term */
         r->vote_due = false;
@@ -99,7 +99,7 @@ static void request_votes(raft *r) {
 }
 
 void raft_campaign(raft *r) {
-        assert(r->role != RAFT_LEADER && raft_may_campaign(r));
+        rq_assert(r->role != RAFT_LEADER && raft_may_campaign(r));
         if (raft_is_alone(r)) {
                 raft_campaign_in_next_term(r, false);
                 return;
@@ -133,7 +133,7 @@ void raft_count_votes(raft *r) {
                         raft_campaign_in_next_term(r, false);
                 return;
         }
-        assert(r->role == RAFT_CANDIDATE);
+        rq_assert(r->role == RAFT_CANDIDATE);
         /* Votes are asked for with our log as it is durable, and in a term that is:
          * a restart could else stand in this term again with a shorter log, and an
          * answer to the first request would count for the second. */

@@ -1,7 +1,6 @@
 /* The follower: what it takes from a leader, and what it acknowledges (thesis 3.5,
  * 3.6). */
-#include <assert.h>
-
+#include "base/assert.h"
 #include "raft/raft_members.h"
 #include "raft/raft_state.h"
 
@@ -9,7 +8,7 @@ static bool entries_are_valid(const raft_message *m, const raft_entry *entries) 
         raft_term term = m->append.previous_term;
         raft_index index = m->append.previous_index;
         for (uint32_t i = 0; i < m->append.count; i++) {
-                if (entries[i].skipped >= UINT64_MAX - index)
+                if (index > RAFT_NUMBER_MAX || entries[i].skipped >= RAFT_NUMBER_MAX - index)
                         return false;
                 index += entries[i].skipped + 1;
                 if (entries[i].term == 0 || entries[i].term < term || entries[i].term > m->term)
@@ -59,6 +58,9 @@ rq_err raft_judge_append(const raft *r, const raft_message *m, const raft_entry 
                 v.first = previous + 1;
                 /* Only here, at a proven conflict, is anything truncated. */
                 if (v.first <= settled)
+                        return RQ_EPROTO;
+                /* The terms of entries up to the base were not compared with ours. */
+                if (entries[v.skip].term < raft_trail_term_at(t, previous))
                         return RQ_EPROTO;
         }
         *ret_verdict = v;
@@ -117,8 +119,7 @@ static void take(raft *r, const raft_message *m, const raft_entry *entries, cons
         for (uint32_t i = v->skip; i < m->append.count; i++) {
                 raft_index committed = raft_max(r->commit, raft_min(m->append.commit, r->trail.last));
                 rq_err e = raft_trail_jump(&r->trail, entries[i].term, entries[i].skipped, entries[i].bytes, committed);
-                assert(e == RQ_OK);
-                (void) e;
+                rq_assert(e == RQ_OK);
                 if (entries[i].configuration != NULL)
                         raft_history_add(r, r->trail.last, entries[i].configuration);
         }
@@ -207,7 +208,7 @@ rq_err raft_install(raft *r, const raft_event *event) {
         const raft_configuration *c = event->installed.configuration;
         if (r->role == RAFT_LEADER || term == 0 || (c != NULL && !raft_members_are_valid(c)))
                 return RQ_EINVAL;
-        if (event->installed.configuration_index > index)
+        if (event->installed.configuration_index > index || index > RAFT_NUMBER_MAX || term > RAFT_NUMBER_MAX)
                 return RQ_EINVAL;
         if (index <= r->trail.base_index)
                 return RQ_OK;

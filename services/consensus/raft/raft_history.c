@@ -2,9 +2,9 @@
  * 4.1), so one that may be truncated needs the one before it. Whoever proposed a
  * configuration had committed the one before: of those in one log only the newest can
  * be rolled back, known to be committed or not. */
-#include <assert.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "raft/raft_members.h"
 #include "raft/raft_quorum.h"
 #include "raft/raft_state.h"
@@ -28,9 +28,9 @@ raft_peer *raft_peer_of(raft *r, raft_id id) {
 
 static raft_peer *free_place(raft *r) {
         uint32_t i = 0;
-        while (r->peers[i].id != 0)
+        while (i < RAFT_MEMBERS_MAX && r->peers[i].id != 0)
                 i++;
-        assert(i < RAFT_MEMBERS_MAX);
+        rq_assert(i < RAFT_MEMBERS_MAX);
         return &r->peers[i];
 }
 

@@ -1,5 +1,4 @@
 /* The leader: its first entry, proposals, commitment, configurations. */
-#include <assert.h>
 #include <string.h>
 
 #include "raft/raft_members.h"

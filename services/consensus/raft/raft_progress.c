@@ -6,8 +6,7 @@
  *
  * Entries are sent again only after the member has rejected an append. No timeout can tell a loss from a slow link, so
  * a leader in doubt sends an empty append after all others. The member accepts it if they have arrived. */
-#include <assert.h>
-
+#include "base/assert.h"
 #include "raft/raft_state.h"
 
 static void forget_flights(raft_peer *p) {
@@ -19,7 +18,7 @@ static void forget_flights(raft_peer *p) {
 }
 
 static void add_flight(raft *r, raft_peer *p, raft_index last, uint64_t bytes) {
-        assert(p->flight_count < r->o.window_messages);
+        rq_assert(p->flight_count < r->o.window_messages);
         p->next = last + 1;
         uint32_t place = (p->flight_first + p->flight_count) % r->o.window_messages;
         p->flights[place] = (raft_flight) { .last = last, .bytes = bytes };
@@ -145,7 +144,8 @@ void raft_progress_rejected(raft *r, raft_peer *p, const raft_message *m) {
 
 void raft_probe_after(raft *r, raft_id to, raft_index previous) {
         raft_peer *p = raft_peer_of(r, to);
-        assert(p != NULL && p->state == RAFT_PROBE && p->match <= previous && previous + 1 < p->next);
+        rq_assert(p != NULL && previous + 1 < p->next);
+        p->match = raft_min(p->match, previous); /* a faulty member may have acknowledged a skipped index */
         probe_from(r, p, previous + 1);
 }
 
@@ -216,7 +216,7 @@ void raft_append_sent(raft *r, raft_id to, uint64_t count, uint64_t bytes, uint6
         raft_peer *p = raft_peer_of(r, to);
         if (r->role != RAFT_LEADER || p == NULL || p->state == RAFT_SNAPSHOT)
                 return;
-        assert(p->next + count <= r->trail.last + 1);
+        rq_assert(p->next + count <= r->trail.last + 1);
         p->commit_sent = raft_min(r->commit, p->next - 1 + count);
         if (p->state == RAFT_PROBE) {
                 if (count > 0) {

@@ -1,15 +1,15 @@
 #include "raft/raft_quorum.h"
 
-#include <assert.h>
+#include "base/assert.h"
 
 uint32_t raft_quorum_size(uint32_t voter_count) {
-        assert(voter_count >= 1);
+        rq_assert(voter_count >= 1);
         return voter_count / 2 + 1;
 }
 
 uint64_t raft_quorum_reached(const uint64_t *values, uint32_t voter_count) {
         uint64_t falling[RAFT_VOTERS_MAX] = {0};
-        assert(voter_count >= 1 && voter_count <= RAFT_VOTERS_MAX);
+        rq_assert(voter_count >= 1 && voter_count <= RAFT_VOTERS_MAX);
 
         /* Insertion: a few numbers, mostly sorted already. */
         for (uint32_t i = 0; i < voter_count; i++) {

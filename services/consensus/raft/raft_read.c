@@ -6,8 +6,6 @@
  * A follower's tickets are the numbers of its questions to the leader. A reply answers all questions up to its own,
  * however late it comes. A nearby follower has one question on its way. A distant one spreads several over the round
  * trip, so that a read doesn't first wait for the reply to an earlier one. */
-#include <assert.h>
-
 #include "raft/raft_members.h"
 #include "raft/raft_state.h"
 

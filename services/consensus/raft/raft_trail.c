@@ -1,11 +1,12 @@
 #include "raft/raft_trail.h"
 
-#include <assert.h>
 #include <string.h>
+
+#include "base/assert.h"
 
 void raft_trail_init(raft_trail *t, raft_index base_index, raft_term base_term,
                      uint64_t *tail_memory, uint32_t tail_capacity) {
-        assert((tail_capacity & (tail_capacity - 1)) == 0 && tail_capacity > 0);
+        rq_assert((tail_capacity & (tail_capacity - 1)) == 0 && tail_capacity > 0);
         *t = (raft_trail) {
                 .base_index = base_index, .base_term = base_term, .last = base_index,
                 .bytes_up_to = tail_memory, .tail_capacity = tail_capacity, .lump_last = base_index,
@@ -14,7 +15,7 @@ void raft_trail_init(raft_trail *t, raft_index base_index, raft_term base_term,
 
 raft_run *raft_trail_give_runs(raft_trail *t, raft_run *memory, uint32_t capacity) {
         raft_run *before = t->runs;
-        assert(capacity >= t->run_count);
+        rq_assert(capacity >= t->run_count);
         if (t->run_count > 0)
                 memcpy(memory, before, t->run_count * sizeof *before);
         t->runs = memory;
@@ -38,7 +39,7 @@ static void record(raft_trail *t, raft_term term, raft_index last) {
 }
 
 rq_err raft_trail_restore(raft_trail *t, raft_term term, raft_index last, uint64_t bytes) {
-        assert(t->lump_last == t->last); /* before anything is appended */
+        rq_assert(t->lump_last == t->last); /* before anything is appended */
         if (last <= t->last)
                 return RQ_EINVAL;
         rq_err r = check_term(t, term);
@@ -58,9 +59,9 @@ bool raft_trail_has_room(const raft_trail *t, raft_index committed) {
 }
 
 rq_err raft_trail_append(raft_trail *t, raft_term term, uint32_t bytes, raft_index committed) {
-        assert(committed <= t->last);
+        rq_assert(committed <= t->last);
         rq_err r = check_term(t, term);
-        assert(r != RQ_EINVAL);
+        rq_assert(r != RQ_EINVAL);
         if (r < 0)
                 return r;
         if (!raft_trail_has_room(t, committed)) {
@@ -84,7 +85,7 @@ rq_err raft_trail_jump(raft_trail *t, raft_term term, uint64_t skipped, uint32_t
 
 void raft_trail_compact(raft_trail *t, raft_index index) {
         raft_term term = raft_trail_term_at(t, index);
-        assert(index >= t->base_index && index <= t->last);
+        rq_assert(index >= t->base_index && index <= t->last);
 
         uint32_t gone = 0;
         while (gone + 1 < t->run_count && t->runs[gone + 1].first <= index + 1)
@@ -100,7 +101,7 @@ void raft_trail_compact(raft_trail *t, raft_index index) {
 }
 
 void raft_trail_truncate(raft_trail *t, raft_index last) {
-        assert(last >= t->base_index && last <= t->last);
+        rq_assert(last >= t->base_index && last <= t->last);
         while (t->run_count > 0 && t->runs[t->run_count - 1].first > last)
                 t->run_count--;
         t->last = last;

@@ -9,6 +9,9 @@ typedef uint64_t raft_index; /* 1-based place in the log; 0: before the first en
 typedef uint64_t raft_term;  /* 0: before the first election */
 typedef uint64_t raft_id;    /* of a member: its disk, see core/membership.h; 0: none */
 
+/* The highest term or index that is accepted from a member or a file. Counting on from it cannot overflow. */
+#define RAFT_NUMBER_MAX ((uint64_t) INT64_MAX)
+
 enum {
         RAFT_VOTERS_MAX  = 15, /* of one majority */
         RAFT_MEMBERS_MAX = 128, /* voters of both majorities and learners */

@@ -394,6 +394,81 @@ static void test_what_cannot_be_is_refused(void **state) {
         free(memory);
 }
 
+static const raft_configuration two_voters = {
+        .count = 2, .members = { { .id = 7, .voter = true }, { .id = 8, .voter = true } },
+};
+
+/* One of two voters in term 5, whose log was compacted up to its end at index 10. */
+static void begin_compacted(world *w) {
+        raft_options o = options_of_one();
+        o.term = o.base_term = 5;
+        o.base_index = 10;
+        *w = (world) { .memory = malloc(raft_bytes(&o)) };
+        assert_int_equal(raft_init(w->memory, &o, &two_voters, 1, w->runs, 16, &w->raft), RQ_OK);
+}
+
+static rq_err receive(world *w, raft_message m, const raft_entry *entries) {
+        m.from = 8;
+        m.to = 7;
+        return step(w, "message", (raft_event) { .type = RAFT_EV_MESSAGE, .message = { &m, entries } });
+}
+
+static void test_an_append_with_a_term_below_the_base_is_refused(void **state) {
+        const raft_entry entries[] = { { .term = 1 }, { .term = 1 } };
+        const raft_message m = { .type = RAFT_MSG_APPEND, .term = 5,
+                                 .append = { .previous_index = 9, .previous_term = 1, .count = 2 } };
+        world w;
+        (void) state;
+        begin_compacted(&w);
+        assert_int_equal(receive(&w, m, entries), RQ_EPROTO);
+        assert_int_equal(raft_trail_of(w.raft)->last, 10);
+        end(&w);
+}
+
+static void test_terms_and_indexes_that_could_overflow_are_refused(void **state) {
+        const raft_entry jump = { .term = 5, .skipped = UINT64_MAX - 11 };
+        const raft_message append = { .type = RAFT_MSG_APPEND, .term = 5,
+                                      .append = { .previous_index = 10, .previous_term = 5, .count = 1 } };
+        raft_event install = { .type = RAFT_EV_INSTALLED, .installed = { .index = 20, .term = UINT64_MAX } };
+        world w;
+        (void) state;
+        begin_compacted(&w);
+        assert_int_equal(receive(&w, (raft_message) { .type = RAFT_MSG_TIMEOUT_NOW, .term = UINT64_MAX }, NULL),
+                         RQ_EPROTO);
+        assert_int_equal(receive(&w, append, &jump), RQ_EPROTO);
+        assert_int_equal(step(&w, "install", install), RQ_EINVAL);
+        install.installed.index = UINT64_MAX;
+        install.installed.term = 5;
+        assert_int_equal(step(&w, "install", install), RQ_EINVAL);
+        assert_int_equal(raft_restore(w.raft, 5, UINT64_MAX, 0), RQ_ECORRUPT);
+        assert_int_equal(raft_term_of(w.raft), 5);
+        assert_int_equal(raft_trail_of(w.raft)->last, 10);
+
+        raft_options o = options_of_one();
+        o.term = UINT64_MAX;
+        assert_int_equal(raft_init(w.memory, &o, &one_voter, 0, w.runs, 16, &w.raft), RQ_EINVAL);
+        end(&w);
+}
+
+static void test_an_acknowledgment_of_a_skipped_index_is_corrected(void **state) {
+        const raft_entry jump = { .skipped = 100 };
+        raft_progress_view view;
+        world w;
+        (void) state;
+        begin_compacted(&w);
+        (void) receive(&w, (raft_message) { .type = RAFT_MSG_TIMEOUT_NOW, .term = 5 }, NULL);
+        persisted(&w, w.last_persist);
+        (void) receive(&w, (raft_message) { .type = RAFT_MSG_VOTE_REPLY, .term = 6,
+                                            .vote_reply = { .granted = true, .campaign_term = 6 } }, NULL);
+        assert_int_equal(step(&w, "jump", (raft_event) { .type = RAFT_EV_PROPOSE, .propose = { &jump, 1 } }), RQ_OK);
+        (void) receive(&w, (raft_message) { .type = RAFT_MSG_APPEND_REPLY, .term = 6, .append_reply.index = 50 }, NULL);
+        raft_probe_after(w.raft, 8, 11);
+        assert_null(raft_check(w.raft));
+        assert_true(raft_progress_of(w.raft, 8, &view));
+        assert_int_equal(view.next, 12);
+        end(&w);
+}
+
 /* Row 42 is for several: alone there is nobody who could lead instead, and what is
  * committed can be read while a full or slow disk is waited for. */
 static void test_alone_a_disk_that_hangs_is_waited_for(void **state) {
@@ -432,6 +507,9 @@ int main(void) {
                 cmocka_unit_test(test_a_learner_never_campaigns),
                 cmocka_unit_test(test_an_elected_candidate_without_room_tries_again),
                 cmocka_unit_test(test_what_cannot_be_is_refused),
+                cmocka_unit_test(test_an_append_with_a_term_below_the_base_is_refused),
+                cmocka_unit_test(test_terms_and_indexes_that_could_overflow_are_refused),
+                cmocka_unit_test(test_an_acknowledgment_of_a_skipped_index_is_corrected),
                 cmocka_unit_test(test_alone_a_disk_that_hangs_is_waited_for),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
