@@ -49,7 +49,6 @@ static rq_err on_result(void *arg, ipc_link *link, const ipc_frame *frame) {
         gateway *gw = arg;
         RQ_CLEANUP(ipc_window_done) ipc_window window = {0};
         result_header result;
-        rq_bytes piece = frame->payload;
         rq_err r = result_header_decode(frame->body, &result);
         if (r >= 0 && result.last && result.window_bytes > 0)
                 r = RQ_EPROTO; /* the window ends with the exchange */
@@ -58,17 +57,8 @@ static rq_err on_result(void *arg, ipc_link *link, const ipc_frame *frame) {
         if (r < 0)
                 return r;
         exchange *ex = exchange_find(&gw->exchanges, frame->request_id);
-        if (ex != NULL && (ex->state == EX_SENT || ex->state == EX_STREAMING)) {
-                if (result.window) {
-                        ipc_window_done(&ex->op->window);
-                        ex->op->window = RQ_TAKE(window, (ipc_window) {0});
-                }
-                if (result.window_bytes > 0)
-                        r = ipc_window_look(&ex->op->window, result.window_at, result.window_bytes, &piece);
-                if (r >= 0)
-                        backend_on_result(ex, &result, piece);
-                return r;
-        }
+        if (ex != NULL && ex->state == EX_SENT)
+                return backend_on_result(ex, &result, frame->payload, &window);
         gw->metrics.gateway.results_unclaimed++;
         if (!result.last) /* the store would wait for credits */
                 backend_cancel(gw, frame->request_id);
@@ -91,8 +81,7 @@ static rq_err on_request_failed(void *arg, ipc_link *link, const ipc_frame *fram
         if (frame->request_id == 0 && message->reason == RQ__REQUEST_FAILED__REASON__STOPPING) {
                 backend_consensus_stops(gw, message->index);
                 ipc_link_close(link); /* nothing that is sent from now on would arrive */
-        } else if (ex != NULL && (ex->state == EX_SENT || ex->state == EX_STREAMING ||
-                                  (ex->state == EX_HELD && ex->wait->on_failed != NULL))) {
+        } else if (ex != NULL && (ex->state == EX_SENT || (ex->state == EX_HELD && ex->wait->on_failed != NULL))) {
                 const failure f = {
                         /* An outcome that only a newer version knows gets the careful reading. */
                         .outcome = (unsigned) message->outcome <= FAILED_COMMITTED ? (failure_outcome) message->outcome
@@ -228,7 +217,7 @@ static void on_consensus_down(void *arg, ipc_link *link) {
 static void on_store_up(void *arg, ipc_link *link) {
         note_process(&((gateway *) arg)->seen_store, link);
         access_refresh_on_store_up(arg, link);
-        backend_store_up(arg);
+        backend_send_waiting(arg);
 }
 
 static void on_store_down(void *arg, ipc_link *link) {

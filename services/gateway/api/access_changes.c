@@ -575,7 +575,7 @@ static void start(exchange *ex, const access_path *path, rq_bytes key) {
         r->path = *path;
         r->text = RQ_TAKE(ex->body, (rq_buf) {0});
         if (key.size > 0) {
-                const rq_hash128 seed = { .low = ex->op->key_use.user, .high = job_of(ex)->action->method };
+                const rq_hash128 seed = { .low = ex->key.use.user, .high = job_of(ex)->action->method };
                 r->key = add_to_hash(add_to_hash(seed, key), rq_bytes_of(path, sizeof *path));
         }
         if (r->text.size > PARSING_LOOP_BYTES_MAX) {
@@ -610,7 +610,7 @@ static void complete(exchange *ex) {
         http_conn_keep_on_eof(ex->conn);
         if ((j->action = find_action(request->method, &path)) == NULL)
                 access_request_refuse_path(ex);
-        else if (request->idempotency_key.size > 0 && idempotency_clock_us(ex->gw) > ex->op->key_deadline_us)
+        else if (request->idempotency_key.size > 0 && idempotency_clock_us(ex->gw) > ex->key.deadline_us)
                 api_refuse_failed(ex, idempotency_refusal(ERROR_DEADLINE_PASSED));
         else
                 start(ex, &path, request->idempotency_key);

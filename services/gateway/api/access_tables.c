@@ -99,7 +99,7 @@ static void on_tables_read(exchange *read, unsigned status, rq_bytes result) {
                 exchange_free(read);
                 return;
         }
-        if (status != 200 || read->op->result_cut || !report_missing(r.check, result))
+        if (status != 200 || read->op->outcome.is_cut || !report_missing(r.check, result))
                 report_unchecked(r.check);
         exchange_free(read);
         exchange_end_wait(ex);
@@ -107,17 +107,17 @@ static void on_tables_read(exchange *read, unsigned status, rq_bytes result) {
         read_next_database(r.check, ex);
 }
 
-static rq_err put_question(operation *op, const json_t *grants) {
+static rq_err put_question(operation_request *request, const json_t *grants) {
         RQ_CLEANUP(rq_freep) char *text = json_dumps(grants, JSON_COMPACT);
         size_t start = 0;
-        rq_err r = text != NULL ? statement_begin(&op->statements, &start) : RQ_ENOMEM;
+        rq_err r = text != NULL ? statement_begin(&request->statements, &start) : RQ_ENOMEM;
         if (r >= 0)
-                r = statement_put_sql(&op->statements, rq_bytes_text(missing_sql));
+                r = statement_put_sql(&request->statements, rq_bytes_text(missing_sql));
         if (r >= 0)
-                r = statement_put_parameter(&op->statements, (rq_bytes) {0},
+                r = statement_put_parameter(&request->statements, (rq_bytes) {0},
                                             &(value) { .kind = VALUE_TEXT, .bytes = rq_bytes_text(text) });
-        op->statement_count = 1;
-        return r < 0 ? r : statement_finish(&op->statements, start);
+        request->statement_count = 1;
+        return r < 0 ? r : statement_finish(&request->statements, start);
 }
 
 /* False: the read was not started. */
@@ -126,14 +126,14 @@ static bool start_read(table_check *t, exchange *ex) {
         exchange *read = now_us < t->end_us ? exchange_open_internal(ex->gw, t->end_us - now_us) : NULL;
         if (read == NULL)
                 return false;
-        if (put_question(read->op, json_object_iter_value(t->next)) < 0) {
+        if (put_question(operation_prepare(read), json_object_iter_value(t->next)) < 0) {
                 exchange_free(read);
                 return false;
         }
         *(reading *) exchange_own(read) = (reading) { ex->id, t };
         read->params.database = strtoull(json_object_iter_key(t->next), NULL, 10);
-        read->op->kind = EXCHANGE_OWN;
-        operation_read_committed(read->op, READ_LINEARIZABLE);
+        operation_prepare(read)->kind = EXCHANGE_OWN;
+        operation_read_committed(read, READ_LINEARIZABLE);
         exchange_hold(ex, &for_tables, exchange_timeout_us(ex));
         backend_start_call(read, on_tables_read);
         return true;

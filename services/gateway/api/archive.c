@@ -39,16 +39,15 @@ static void start(exchange *ex) {
         archive.vacuum = p->vacuum;
         archive.skips_failed = skips_failed(p);
         archive.with_access = rq_permissions_cover(ex->may, RQ_MAY_ACCESS);
-        if (message_put_export(&ex->op->more, RQ__EXPORT__CONTENT_ARCHIVE, &archive.base) < 0 ||
-            (p->compress && gzip_new(GZIP_DEFLATE, &ex->op->gzip) < 0)) {
+        if (message_put_export(&operation_prepare(ex)->more, RQ__EXPORT__CONTENT_ARCHIVE, &archive.base) < 0 ||
+            (p->compress && gzip_new(GZIP_DEFLATE, &operation_prepare(ex)->gzip) < 0)) {
                 api_refuse_busy(ex);
                 return;
         }
         ex->gw->metrics.http.backups++;
-        ex->op->way = p->noleader ? WAY_QUERY : WAY_READ;
-        ex->op->level = p->noleader ? READ_WEAK : READ_LINEARIZABLE;
-        ex->op->is_file = true;
-        ex->op->file_type = "application/octet-stream";
+        operation_prepare(ex)->way = p->noleader ? WAY_QUERY : WAY_READ;
+        operation_prepare(ex)->level = p->noleader ? READ_WEAK : READ_LINEARIZABLE;
+        operation_expect_file(ex, "application/octet-stream");
         if (!p->has_timeout)
                 ex->deadline_us = ex->started_ns / 1000 + PATIENCE_US;
         backend_start(ex);

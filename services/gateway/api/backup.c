@@ -58,18 +58,18 @@ static rq_err put_backup(rq_buf *out, const params *p) {
 
 static void begin(exchange *ex) {
         const params *p = &ex->params;
-        if (ex->op->way == WAY_READ && leader_redirect(ex, begin))
+        if (ex->op->request.way == WAY_READ && leader_redirect(ex, begin))
                 return;
-        ex->op->more.size = 0;
-        rq_err r = put_backup(&ex->op->more, p);
+        operation_prepare(ex)->more.size = 0;
+        rq_err r = put_backup(&operation_prepare(ex)->more, p);
         if (r >= 0 && p->compress)
-                r = gzip_new(GZIP_DEFLATE, &ex->op->gzip);
+                r = gzip_new(GZIP_DEFLATE, &operation_prepare(ex)->gzip);
         if (r < 0) {
                 api_refuse(ex, 503, ERROR_OVERLOADED, rq_err_text(r));
                 return;
         }
-        ex->op->is_file = true;
-        ex->op->file_type = format_of(p) == RQ__BACKUP__FORMAT__SQL ? "application/sql" : "application/octet-stream";
+        operation_expect_file(ex, format_of(p) == RQ__BACKUP__FORMAT__SQL ? "application/sql"
+                                                                          : "application/octet-stream");
         if (!p->has_timeout)
                 ex->deadline_us = ex->started_ns / 1000 + PATIENCE_US;
         backend_start(ex);
@@ -97,8 +97,8 @@ static void complete(exchange *ex) {
                 api_refuse(ex, 500, ERROR_INVALID_REQUEST, problem);
                 return;
         }
-        ex->op->way = p->noleader || p->has_branch ? WAY_QUERY : WAY_READ;
-        ex->op->level = READ_WEAK;
+        operation_prepare(ex)->way = p->noleader || p->has_branch ? WAY_QUERY : WAY_READ;
+        operation_prepare(ex)->level = READ_WEAK;
         begin(ex);
 }
 

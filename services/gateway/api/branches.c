@@ -14,13 +14,13 @@ static void make(exchange *ex) {
         p->branch = rq_bytes_text(rq_uuid_text(&id, exchange_own(ex)));
         p->has_branch = true;
         p->branch_step = BRANCH_MAKE;
-        ex->op->level = read_level_resolve(read_level_of(p->level), false, ex->gw->node.role);
-        ex->op->way = ex->op->level == READ_NONE ? WAY_QUERY : WAY_READ;
+        operation_prepare(ex)->level = read_level_resolve(read_level_of(p->level), false, ex->gw->node.role);
+        operation_prepare(ex)->way = ex->op->request.level == READ_NONE ? WAY_QUERY : WAY_READ;
         backend_start(ex);
 }
 
 static void end(exchange *ex) {
-        ex->op->way = WAY_QUERY;
+        operation_prepare(ex)->way = WAY_QUERY;
         backend_start(ex);
 }
 

@@ -177,8 +177,8 @@ static void refuse_user(exchange *ex, failure_answer *why) {
 /* Whether the position may come from the stream of another database, which had this one's name at that time. The
  * store itself refuses a position from before the database's creation. */
 static bool is_foreign(const exchange *ex, uint64_t index) {
-        const uint64_t lost = ex->op->lost_name_index;
-        return lost != 0 && index > lost && index <= ex->op->took_name_index && !ex->params.has_branch;
+        const uint64_t lost = ex->facts.lost_name_index;
+        return lost != 0 && index > lost && index <= ex->facts.took_name_index && !ex->params.has_branch;
 }
 
 /* A database's number is the index of the entry that created it. from=1 asks for everything, and resumes nothing. */
@@ -263,7 +263,7 @@ static void on_read(exchange *ex, const Rq__Changes *m, rq_bytes lines) {
                 return;
         }
         /* A new consumer needs a position that it can resume from, also before the first write after an undrop. */
-        r->next_index = r->newest && is_foreign(ex, m->next_index) ? ex->op->took_name_index + 1 : m->next_index;
+        r->next_index = r->newest && is_foreign(ex, m->next_index) ? ex->facts.took_name_index + 1 : m->next_index;
         if (lines.size == 0 && !(at_once && more_there) && !ex->params.once)
                 tell_alive(ex, r->next_index, m->next_sequence);
         r->next_sequence = m->next_sequence;
@@ -305,10 +305,10 @@ static void on_min_index(exchange *ex, unsigned status, rq_bytes result) {
         (void) result;
         if (status == 200)
                 ask(ex);
-        else if (ex->op->error == ERROR_WRONG_EPOCH)
+        else if (ex->op->outcome.error == ERROR_WRONG_EPOCH)
                 refuse(ex, other_epoch, "min_index is of another epoch: the cluster was recovered by force, and may "
                                         "have lost changes. Reread the tables, and start a new stream", 0);
-        else if (ex->op->error == ERROR_GONE)
+        else if (ex->op->outcome.error == ERROR_GONE)
                 refuse(ex, dropped, "min_index: " INDEX_GAP_TEXT ". Reread the tables, and start a new stream", 0);
         else
                 refuse(ex, behind, "this node has not reached min_index: ask another one", 0);
@@ -477,7 +477,7 @@ static void recheck(exchange *ex, uint64_t now_us) {
 
 static bool end_early(exchange *ex, const failure_answer *why) {
         failure_answer copy = *why;
-        if (ex->state == EX_RECEIVING)
+        if (ex->state == EX_ACTIVE)
                 return false;
         backend_cancel(ex->gw, ex->id);
         if (cut_line(ex))
@@ -563,7 +563,7 @@ static void read_changes(exchange *ex) {
         }
         if (is_foreign(ex, r->next_index)) {
                 refuse(ex, dropped, "another database had this name at that position: reread the tables, and start a "
-                                    "new stream", ex->op->took_name_index + 1);
+                                    "new stream", ex->facts.took_name_index + 1);
                 return;
         }
         if (!share_take(ex, RESOURCE_CHANGE_READERS, &ex->holds.slot, 1)) {

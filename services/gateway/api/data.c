@@ -63,12 +63,12 @@ static bool take_statements(exchange *ex) {
         const bool may_be_empty = is_of(ex, &execute_endpoint) &&
                                   (is_queued(ex) ? ex->params.wait
                                                  : http_conn_request(ex->conn)->idempotency_key.size > 0 &&
-                                                           ex->op->attempt != 1);
+                                                           ex->key.attempt != 1);
         if (result.problem[0] != '\0' && !(may_be_empty && result.is_empty)) {
                 sql_body_refuse(ex, &result);
                 return false;
         }
-        ex->op->statement_count = result.statement_count;
+        operation_prepare(ex)->statement_count = result.statement_count;
         if (!is_of(ex, &sql_endpoint))
                 tally_statements(ex, result.statement_count);
         idempotency_note_statements(ex);
@@ -83,7 +83,7 @@ static bool take_statements(exchange *ex) {
 static const request_plan *plan_of(exchange *ex) { return &((const data_request *) exchange_own(ex))->plan; }
 
 static bool needs_plan(const exchange *ex) {
-        return ex->params.has_session || ex->params.named.size > 0 || ex->op->attempt > 1;
+        return ex->params.has_session || ex->params.named.size > 0 || ex->key.attempt > 1;
 }
 
 static void scan_request(rq_bytes run, void *plan) { plan_request(run, plan); }
@@ -97,7 +97,7 @@ static void on_planned(void *arg, void *plan) {
 /* Takes the statements and plans them. Unless it responds, it calls next, at once or later. */
 static void prepare(exchange *ex, void (*next)(exchange *ex)) {
         data_request *request = exchange_own(ex);
-        rq_buf *statements = &ex->op->statements;
+        rq_buf *statements = &operation_prepare(ex)->statements;
         if (!take_statements(ex))
                 return;
         if (needs_plan(ex)) {
@@ -120,7 +120,7 @@ static void prepare(exchange *ex, void (*next)(exchange *ex)) {
 static void answer_sql(exchange *ex) {
         RQ_CLEANUP(rq_buf_done) rq_buf document = {0};
         json_writer w = json_writer_of(&document, ex->params.pretty);
-        rq_bytes run = rq_buf_bytes(&ex->op->statements), sql;
+        rq_bytes run = rq_buf_bytes(&ex->op->request.statements), sql;
 
         writer_open(&w, NULL, '{');
         writer_open(&w, "results", '[');
@@ -141,7 +141,8 @@ static void answer_sql(exchange *ex) {
 }
 
 static void redirect_or_start(exchange *ex) {
-        if (ex->op->way == WAY_QUERY || !leader_redirect(ex, redirect_or_start)) /* any node serves level none */
+        /* Any node serves level none. */
+        if (ex->op->request.way == WAY_QUERY || !leader_redirect(ex, redirect_or_start))
                 backend_start(ex);
 }
 
@@ -181,15 +182,14 @@ static rq_err choose_file(exchange *ex) {
                 file.format = rq_bytes_equal(ex->params.reader, rq_bytes_text("spreadsheet"))
                                       ? RQ__ROWS__FORMAT__SPREADSHEET
                                       : RQ__ROWS__FORMAT__CSV;
-                ex->op->file_type = "text/csv; charset=utf-8";
+                operation_expect_file(ex, "text/csv; charset=utf-8");
         } else if (asks_for(ex, "application/x-ndjson", "ndjson")) {
                 file.format = RQ__ROWS__FORMAT__NDJSON;
-                ex->op->file_type = "application/x-ndjson";
+                operation_expect_file(ex, "application/x-ndjson");
         } else {
                 return RQ_OK;
         }
-        ex->op->is_file = true;
-        return message_put_export(&ex->op->more, RQ__EXPORT__CONTENT_ROWS, &file.base);
+        return message_put_export(&operation_prepare(ex)->more, RQ__EXPORT__CONTENT_ROWS, &file.base);
 }
 
 /* Takes the key of a write: sent again with the same key, the write isn't done again. False: the
@@ -203,7 +203,7 @@ static bool take_key(exchange *ex) {
                 api_refuse_invalid(ex, API_KEY_TOO_LONG);
         else if (is_queued(ex) && idempotency_refuse_late(ex)) /* once accepted, it must run */
                 return false;
-        else if (message_put_key(&ex->op->more, &field) < 0)
+        else if (message_put_key(&operation_prepare(ex)->more, &field) < 0)
                 api_refuse_busy(ex);
         else
                 return true;
@@ -230,7 +230,7 @@ static bool goes_to_session(exchange *ex, bool as_query) {
                 return false;
         if (is_queued(ex))
                 api_refuse_invalid(ex, "queued writes belong to no session: leave out `queue`, or the session");
-        else if (ex->op->is_file)
+        else if (ex->op->request.is_file)
                 api_refuse_invalid(ex, "rows come as JSON within a session: for CSV and NDJSON leave it out");
         else if (http_conn_request(ex->conn)->idempotency_key.size > HTTP_KEY_BYTES_MAX)
                 api_refuse_invalid(ex, API_KEY_TOO_LONG);
@@ -243,24 +243,26 @@ static bool goes_to_session(exchange *ex, bool as_query) {
 
 /* Whether a request that looks like a read must go through the log, because its key may have a record. */
 static bool may_have_record(exchange *ex) {
-        return ex->op->more.size > 0 && (ex->op->attempt == 0 || (ex->op->attempt > 1 && !plan_of(ex)->only_reads));
+        return ex->op->request.more.size > 0 &&
+               (ex->key.attempt == 0 || (ex->key.attempt > 1 && !plan_of(ex)->only_reads));
 }
 
 /* A request whose first words are all reads counts as a read until the store says otherwise. */
 static void serve(exchange *ex) {
         const data_request *request = exchange_own(ex);
-        if (is_of(ex, &query_endpoint) ? !ex->op->is_file : ex->op->request_mode && request->all_may_be_read)
+        if (is_of(ex, &query_endpoint) ? !ex->op->request.is_file
+                                       : ex->op->request.request_mode && request->all_may_be_read)
                 params_use_read_default(&ex->params);
         /* A user who may write no table adds nothing to the log. The store denies its writes as it does in a query. */
         if (ex->identity != NULL && !ex->may_write && !ex->params.has_branch && !is_of(ex, &query_endpoint)) {
-                ex->op->request_mode = true;
-                ex->op->more.size = 0; /* its key */
+                operation_prepare(ex)->request_mode = true;
+                operation_prepare(ex)->more.size = 0; /* its key */
                 operation_route(ex, false, false);
                 redirect_or_start(ex);
                 return;
         }
         const bool writes = is_of(ex, &execute_endpoint) ||
-                            (ex->op->request_mode && (!request->all_may_be_read || may_have_record(ex)));
+                            (ex->op->request.request_mode && (!request->all_may_be_read || may_have_record(ex)));
         operation_route(ex, writes && !ex->params.has_branch, ex->params.has_branch);
         redirect_or_start(ex);
 }
@@ -274,7 +276,7 @@ static void start_execute(exchange *ex) {
                 return;
         }
         gw->metrics.http.executions++;
-        gw->metrics.http.execute_stmts_rx += ex->op->statement_count;
+        gw->metrics.http.execute_stmts_rx += ex->op->request.statement_count;
         serve(ex);
 }
 
@@ -283,8 +285,8 @@ static void start_request(exchange *ex) {
         if (!take_session(ex) || goes_to_session(ex, false) || !take_key(ex))
                 return;
         gw->metrics.http.requests++;
-        gw->metrics.http.request_stmts_rx += ex->op->statement_count;
-        ex->op->request_mode = true;
+        gw->metrics.http.request_stmts_rx += ex->op->request.statement_count;
+        operation_prepare(ex)->request_mode = true;
         serve(ex);
 }
 
@@ -293,10 +295,10 @@ static void start_query(exchange *ex) {
         if (!take_session(ex))
                 return;
         gw->metrics.http.queries++;
-        gw->metrics.http.query_stmts_rx += ex->op->statement_count;
+        gw->metrics.http.query_stmts_rx += ex->op->request.statement_count;
         if (ex->params.has_branch && ex->params.has_session && session_request_needs_writer(ex, plan_of(ex))) {
                 ex->params.branch_step = BRANCH_WRITE;
-                ex->op->request_mode = ex->op->as_query = true;
+                operation_prepare(ex)->request_mode = operation_prepare(ex)->as_query = true;
         }
         if (choose_file(ex) < 0)
                 api_refuse_busy(ex);

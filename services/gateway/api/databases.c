@@ -183,7 +183,8 @@ static void on_listed(exchange *ex, const failure_answer *refusal, const databas
 }
 
 static void list(exchange *ex) {
-        ex->op->ignores_restore = true; /* rqctl load --all begins with it, and may take the place of -auto-restore */
+        /* rqctl load --all begins with it, and may take the place of -auto-restore. */
+        operation_prepare(ex)->ignores_restore = true;
         read_catalog(ex, "", on_listed);
 }
 
@@ -347,7 +348,7 @@ static void respond_to_change(exchange *ex, unsigned status, const failure_answe
         if (refusal != NULL)
                 api_refuse_failed(ex, refusal);
         else
-                management_respond(ex, status, ex->op->done_index, describe_result(ex, result));
+                management_respond(ex, status, ex->op->outcome.index, describe_result(ex, result));
 }
 
 /* The owner of a dropped database remains, because the database can be undropped. */
@@ -372,7 +373,7 @@ static void on_created(exchange *ex, const failure_answer *refusal, const Rq__Ca
         } else {
                 json_t *token = document_of_new_token(owner->change.operations[owner->change.n_operations - 1],
                                                       owner->token);
-                management_respond(ex, 201, ex->op->done_index,
+                management_respond(ex, 201, ex->op->outcome.index,
                                    document_set(describe_result(ex, result), "owner", token));
         }
 }

@@ -36,7 +36,7 @@ static bool is_hrana(const endpoint *e) {
 static void end_waits(gateway *gw) {
         uint32_t cursor = 0;
         for (exchange *ex; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;)
-                if (ex->op->waits_for_news && ex->state != EX_STREAMING)
+                if (ex->op->request.waits_for_news && operation_phase_of(ex) != OP_STREAMING)
                         (void) backend_end(ex, &(failure_answer) { .status = 500, .error = ERROR_CANCELED });
 }
 

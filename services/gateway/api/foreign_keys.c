@@ -21,13 +21,12 @@ static void ask_store(exchange *ex, bool check) {
                 api_refuse(ex, 501, ERROR_UPGRADE_PENDING, "rq-store runs an older version: restart it");
                 return;
         }
-        ex->op->more.size = 0;
-        if (message_put_export(&ex->op->more, RQ__EXPORT__CONTENT_FOREIGN_KEYS, &question.base) < 0) {
+        operation_prepare(ex)->more.size = 0;
+        if (message_put_export(&operation_prepare(ex)->more, RQ__EXPORT__CONTENT_FOREIGN_KEYS, &question.base) < 0) {
                 api_refuse_busy(ex);
                 return;
         }
-        ex->op->is_file = true;
-        ex->op->file_type = API_JSON;
+        operation_expect_file(ex, API_JSON);
         if (check && !ex->params.has_timeout)
                 ex->deadline_us = ex->started_ns / 1000 + CHECK_PATIENCE_US;
         operation_route(ex, false, false);

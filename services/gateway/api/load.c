@@ -23,7 +23,7 @@ static void begin_or_redirect(exchange *ex) {
 
 static void begin(exchange *ex) {
         ex->gw->metrics.http.loads++;
-        ex->op->ignores_read_only = ex->params.force && rq_permissions_cover(ex->may, RQ_MAY_ALL) &&
+        operation_prepare(ex)->ignores_read_only = ex->params.force && rq_permissions_cover(ex->may, RQ_MAY_ALL) &&
                                     ex->gw->node.feature_level >= OPERATOR_LEVEL;
         /* It would write to a permanent table instead of a temporary one, and ROLLBACK would not undo it. */
         if (session_request_has_private_state(ex))

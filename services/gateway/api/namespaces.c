@@ -28,7 +28,7 @@ static void refuse(exchange *ex, unsigned status, error_code error, const char *
 
 static void on_done(exchange *ex, const failure_answer *refusal, const Rq__CatalogResult *result) {
         char token[OPERATION_TOKEN_BYTES];
-        const http_head head = { .status = 200, .fields = operation_token(ex, ex->op->done_index, token) };
+        const http_head head = { .status = 200, .fields = operation_token(ex, ex->op->outcome.index, token) };
         (void) result;
         if (refusal == NULL)
                 api_respond(ex, &head, (rq_bytes) {0}, (rq_bytes) {0});

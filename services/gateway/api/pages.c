@@ -40,12 +40,13 @@ extern const endpoint_functions pages_endpoint;
 static void on_free(exchange *ex) {
         const pages_request *own = exchange_own(ex);
         const uint64_t now_us = rq_clock_mono_us();
-        const bool waits = ex->op->waits_for_news && ex->state == EX_SENT && leader_is_known(ex->gw);
-        const bool has_timed_out = waits && ex->op->failed_for == FAILED_TIMEOUT;
+        const bool waits = ex->op->request.waits_for_news && operation_phase_of(ex) == OP_SENT &&
+                           leader_is_known(ex->gw);
+        const bool has_timed_out = waits && ex->op->outcome.reason == FAILED_TIMEOUT;
         const mirror_outcome outcome = {
                 .was_current = has_timed_out || (waits && now_us - ex->started_ns / 1000 >= HELD_US),
                 .was_served = has_timed_out || own->was_sent,
-                .sent_index = own->was_sent && !own->is_partial ? ex->op->done_index : 0,
+                .sent_index = own->was_sent && !own->is_partial ? ex->op->outcome.index : 0,
         };
         mirror_table_end(&ex->gw->mirrors, own->visit, outcome, now_us);
 }
@@ -106,14 +107,14 @@ static rq_err take_request(exchange *ex, mirror_request request) {
         pages_request *own = exchange_own(ex);
         if (request.kind == MIRROR_CHUNK)
                 request.size = grant_chunk(ex, request.size);
-        ex->op->waits_for_news = request.waits;
+        operation_prepare(ex)->waits_for_news = request.waits;
         own->is_partial = !request.waits || request.source != 0;
         record(ex, request.index == 0 ? MIRROR_FIRST_COPY : request.waits ? MIRROR_CURRENT : MIRROR_CATCHING_UP,
                request.index);
         if (own->visit.is_known && (request.index != 0 || request.first != 1))
                 http_conn_unwatch(ex->conn);
         const rq_err r = mirror_request_encode(&request, &encoded);
-        return r < 0 ? r : put_question(&ex->op->more, rq_buf_bytes(&encoded));
+        return r < 0 ? r : put_question(&operation_prepare(ex)->more, rq_buf_bytes(&encoded));
 }
 
 static rq_err take_request_0_6(exchange *ex) {
@@ -122,10 +123,10 @@ static rq_err take_request_0_6(exchange *ex) {
                 return RQ_EINVAL;
         if (asked.follows)
                 http_conn_unwatch(ex->conn);
-        ex->op->waits_for_news = ex->params.min_index > 0;
+        operation_prepare(ex)->waits_for_news = ex->params.min_index > 0;
         const mirror_phase copying = asked.sums.size > 0 ? MIRROR_CATCHING_UP : MIRROR_FIRST_COPY;
         record(ex, asked.follows ? MIRROR_CURRENT : copying, asked.follows ? asked.index : 0);
-        return put_question(&ex->op->more, rq_buf_bytes(&ex->body));
+        return put_question(&operation_prepare(ex)->more, rq_buf_bytes(&ex->body));
 }
 
 static uint64_t file_user_of(const exchange *ex) {
@@ -151,14 +152,13 @@ static void complete(exchange *ex) {
         }
         if (ex->body.size <= SMALL_BODY_BYTES) /* it mostly waits, which must not count against -max-inflight */
                 quota_release(&ex->holds.slot);
-        if (ex->op->waits_for_news)
+        if (ex->op->request.waits_for_news)
                 http_conn_omit_latency(ex->conn);
         rq_buf_done(&ex->body);
         /* All that was acknowledged before is in the answer, whichever node gives it. */
-        ex->op->way = WAY_READ;
-        ex->op->level = READ_LINEARIZABLE;
-        ex->op->is_file = true;
-        ex->op->file_type = "application/octet-stream";
+        operation_prepare(ex)->way = WAY_READ;
+        operation_prepare(ex)->level = READ_LINEARIZABLE;
+        operation_expect_file(ex, "application/octet-stream");
         if (!ex->params.has_timeout)
                 ex->deadline_us = ex->started_ns / 1000 + PATIENCE_US;
         backend_start(ex);
@@ -200,7 +200,7 @@ static void on_leaderless(void *arg) {
                 return;
         rq_timer_set(&gw->leaderless_timer, LEADERLESS_US);
         for (uint32_t cursor = 0; (ex = exchange_next(&gw->exchanges, &cursor)) != NULL;)
-                if (ex->op->waits_for_news && ex->state != EX_STREAMING)
+                if (ex->op->request.waits_for_news && operation_phase_of(ex) != OP_STREAMING)
                         (void) backend_end(ex, &backend_wait_has_no_leader);
 }
 

@@ -58,7 +58,8 @@ static const char *describe_node(const gateway *gw, const char *health, char fie
 static const char *health_of(const exchange *ex, error_code error) {
         if (error == ERROR_NONE || error == ERROR_STOPPING)
                 return error == ERROR_NONE ? "ready" : "draining";
-        return ex->op->failed_for == FAILED_TIMEOUT || ex->op->failed_for == FAILED_OVERLOADED ? "busy" : "unready";
+        const failure_reason reason = ex->op->outcome.reason;
+        return reason == FAILED_TIMEOUT || reason == FAILED_OVERLOADED ? "busy" : "unready";
 }
 
 /* ERROR_NONE: the node is ready. */
@@ -72,7 +73,8 @@ static void answer(exchange *ex, error_code error, const char *lines, rq_bytes m
 /* Answers if the leader that was known can't be asked, or leads no more. False: something else is
  * wrong, or nothing. */
 static bool answer_without_leader(exchange *ex, unsigned status) {
-        if (status == 200 || (ex->op->failed_for != FAILED_NO_LEADER && ex->op->failed_for != FAILED_NOT_LEADER))
+        const failure_reason reason = ex->op->outcome.reason;
+        if (status == 200 || (reason != FAILED_NO_LEADER && reason != FAILED_NOT_LEADER))
                 return false;
         answer(ex, ERROR_NO_LEADER, NODE_OK "\n[+]leader not contactable: leader not found", (rq_bytes) {0});
         return true;
@@ -81,8 +83,8 @@ static bool answer_without_leader(exchange *ex, unsigned status) {
 /* The node's readiness is checked in the default database, whose damage doesn't concern the others. */
 static bool has_passed(const exchange *ex, unsigned status) {
         if (status == 200)
-                return ex->op->done_status.error == ERROR_NONE;
-        return ex->op->failed_for == FAILED_DATABASE_DAMAGED && ex->params.database == DEFAULT_DATABASE;
+                return ex->op->outcome.status.error == ERROR_NONE;
+        return ex->op->outcome.reason == FAILED_DATABASE_DAMAGED && ex->params.database == DEFAULT_DATABASE;
 }
 
 static void on_db_checked(exchange *ex, unsigned status, rq_bytes result) {
@@ -118,8 +120,9 @@ static void on_sync_checked(exchange *ex, unsigned status, rq_bytes result) {
 /* Reads through consensus and the store: a node whose services hang, whose writer is stuck, or that is far behind the
  * others isn't ready. One that works on a long write, like all others, is. */
 static void check_db(exchange *ex) {
-        exchange_end_wait(ex);
-        ex->op->checks_readiness = true;
+        if (ex->state == EX_HELD)
+                exchange_end_wait(ex);
+        operation_prepare(ex)->horizon = HORIZON_READINESS;
         if (ex->params.sync) {
                 backend_start_internal(ex, WAY_READ, READ_LINEARIZABLE, "SELECT 1", on_sync_checked);
                 return;

@@ -45,7 +45,7 @@ static void end_for_drop(exchange *ex, uint64_t now_us) {
                                     in_doubt = { .status = 503, .error = ERROR_UNAVAILABLE, .retry_after_s = 1,
                                                  .text = "a database of this name was dropped while the request "
                                                          "arrived, nothing was done, try again" };
-        if (!ex->params.database_is_hint || ex->state == EX_STREAMING) {
+        if (!ex->params.database_is_hint || operation_phase_of(ex) == OP_STREAMING) {
                 if (ex->endpoint != NULL && uses_its_database(ex))
                         (void) request_end(ex, &dropped);
         } else if (rq_list_empty(&ex->arriving)) {
@@ -60,7 +60,8 @@ static void check_user(exchange *ex, uint64_t now_us) {
         void (*recheck)(exchange *ex, uint64_t now_us) = ex->endpoint->functions->recheck;
         failure_answer refusal;
         if (!permit_check(ex, now_us, &refusal)) {
-                if (refusal.status != 503 || ex->identity == NULL || ex->state == EX_STREAMING || recheck != NULL)
+                if (refusal.status != 503 || ex->identity == NULL || operation_phase_of(ex) == OP_STREAMING ||
+                    recheck != NULL)
                         (void) request_end(ex, &refusal);
         } else if (recheck != NULL) {
                 recheck(ex, now_us);

@@ -24,7 +24,7 @@ enum { SHOWN_BYTES = 1000, REQUESTS_MAX = 1000, NAME_BYTES = 24 };
 static const exchange *connected(const exchange *ex) {
         if (ex->conn != NULL)
                 return ex->endpoint != NULL ? ex : NULL;
-        const bool is_of_stream = ex->op->kind == EXCHANGE_ANSWERS && ex->tally.requests > 0;
+        const bool is_of_stream = ex->op->request.kind == EXCHANGE_ANSWERS && ex->tally.requests > 0;
         return is_of_stream ? exchange_find(&ex->gw->exchanges, ex->admitted_id) : NULL;
 }
 
@@ -41,13 +41,10 @@ static rq_bytes user_of(const exchange *ex) {
 
 static const char *state_of(const exchange *ex) {
         switch (ex->state) {
-        case EX_RECEIVING: return "receiving";
-        case EX_WAITING:
+        case EX_ACTIVE: return "receiving";
         case EX_HELD: return "waiting";
-        case EX_SENT: return "running";
-        case EX_STREAMING: return "answering";
+        default: return operation_phase_of(ex) == OP_STREAMING ? "answering" : "running";
         }
-        return "";
 }
 
 static void put_text(json_t *o, const char *name, rq_bytes text) {
@@ -86,11 +83,11 @@ static json_t *describe(const exchange *ex, uint64_t now_ns) {
                 (void) json_object_set_new(o, "streams", json_integer(streams));
         (void) json_object_set_new(o, "seconds", json_real((double) (now_ns - ex->started_ns) / 1e9));
         (void) json_object_set_new(o, "state", json_string(is_socket ? "connected" : state_of(worker)));
-        (void) json_object_set_new(o, "writes", json_boolean(worker->op->way == WAY_PROPOSE));
+        (void) json_object_set_new(o, "writes", json_boolean(worker->op->request.way == WAY_PROPOSE));
         (void) json_object_set_new(o, "statements", json_integer((json_int_t) ex->tally.statements));
         /* While the body comes, its last statement has no length yet. */
-        if (worker->state != EX_RECEIVING && !worker->op->has_own_sql &&
-            statements_next(rq_buf_bytes(&worker->op->statements), &at, &sql))
+        if (worker->state != EX_ACTIVE && !worker->op->request.has_own_sql &&
+            statements_next(rq_buf_bytes(&worker->op->request.statements), &at, &sql))
                 put_text(o, "sql", sql);
         return o;
 }
@@ -127,7 +124,7 @@ static void list(exchange *own) {
                 return;
         }
         for (uint32_t cursor = 0; (ex = exchange_next(pool, &cursor)) != NULL;)
-                if (ex != own && connected(ex) != NULL && !ex->op->waits_for_news) /* GET /mirrors lists those */
+                if (ex != own && connected(ex) != NULL && !ex->op->request.waits_for_news) /* see GET /mirrors */
                         found[count++].ex = ex;
         qsort(found, count, sizeof *found, by_database);
         for (size_t i = 1; i < count; i++)

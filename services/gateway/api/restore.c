@@ -20,7 +20,7 @@ static void on_free(exchange *ex) {
 
 static void on_loaded(exchange *ex) {
         const past_copy *copy = copy_of(ex);
-        const uint64_t index = ex->op->done_index;
+        const uint64_t index = ex->op->outcome.index;
         json_t *previous = (copy->demands & PAST_COPY_REVERSIBLE) != 0 ? json_integer((json_int_t) index - 1)
                                                                        : json_null();
         management_respond(ex, 200, index,
@@ -59,9 +59,9 @@ static void complete(exchange *ex) {
                               .demands = PAST_COPY_EXACT | PAST_COPY_REVERSIBLE, .is_forced = p->force,
                               .nothing_done = NOT_RESTORED };
         ex->on_free = on_free;
-        ex->op->ignores_read_only = rq_permissions_cover(ex->may, RQ_MAY_ALL);
-        ex->op->size_limit = 0; /* the limit must not keep a restore from being reversed */
-        ex->op->is_above_limit = false;
+        operation_prepare(ex)->ignores_read_only = rq_permissions_cover(ex->may, RQ_MAY_ALL);
+        ex->facts.size_limit = 0; /* the limit must not keep a restore from being reversed */
+        ex->facts.is_above_limit = false;
         past_copy_start(ex, copy, on_loaded);
 }
 

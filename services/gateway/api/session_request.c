@@ -77,7 +77,7 @@ static void start_step(session_request *r, const step_plan *step) {
                 refuse_all(r, 400, ERROR_INVALID_REQUEST,
                            "a transaction is open in this session: `transaction` can't begin another one");
         } else if (has_key && (step->open || step->cut < r->run.size)) {
-                refuse_all(r, 400, client->op->attempt != 0 ? ERROR_UNSUPPORTED : ERROR_INVALID_REQUEST,
+                refuse_all(r, 400, client->key.attempt != 0 ? ERROR_UNSUPPORTED : ERROR_INVALID_REQUEST,
                            "an Idempotency-Key is for a whole write: send BEGIN, the statements and COMMIT in one "
                            "request");
         } else if (step->only_rollback && !step->is_rollback) {
@@ -141,7 +141,7 @@ static void end_behind(session_request *r, size_t count) {
 /* Whether the first call of a new session has found that its database is missing. */
 static bool lacks_database(const session_request *r, const session_result *result) {
         const exchange *ex = r->work.client;
-        return result->error == ERROR_NO_DATABASE && ex->op->done_index == 0 && ex->params.session.size == 0 &&
+        return result->error == ERROR_NO_DATABASE && ex->op->outcome.index == 0 && ex->params.session.size == 0 &&
                r->lock.named == NULL;
 }
 
@@ -223,7 +223,7 @@ static void send_document(void *arg, rq_err e) {
         exchange *ex = r->work.client;
         char token[OPERATION_TOKEN_BYTES];
         const http_head head = { .status = 200, .error = r->code, .content_type = API_JSON, .served_by = true,
-                                 .fields = operation_token(ex, ex->op->done_index, token) };
+                                 .fields = operation_token(ex, ex->op->outcome.index, token) };
         reason_add(ex->conn, r->work.reason);
         if (e < 0)
                 api_refuse(ex, 500, ERROR_OUTCOME_UNKNOWN, "out of memory: what the request did is not known");
@@ -286,10 +286,11 @@ static void resume(session_work *work) {
         const size_t limit = r->at + SCANNING_LOOP_BYTES_MAX;
         for (unsigned steps = 0; r->at < r->run.size; steps++) {
                 step_plan step = { .at = r->at, .open = session_in_transaction(work->session), .cut = r->cut,
-                                   .needs_cut = work->key.size > 0, .as_query = ex->op->as_query,
+                                   .needs_cut = work->key.size > 0, .as_query = ex->op->request.as_query,
                                    .only_rollback = r->results.size > SESSION_RESULTS_BYTES_MAX };
                 if (steps >= STEPS_MAX || !plan_step(r->run, limit, &step)) {
-                        if (session_scan(work, &(scanning) { .input = &ex->op->statements, .state = &step,
+                        if (session_scan(work, &(scanning) { .input = &operation_prepare(ex)->statements,
+                                                             .state = &step,
                                                              .state_bytes = sizeof step, .scan = scan_step,
                                                              .done = on_step_planned, .arg = r }))
                                 return;
@@ -362,7 +363,7 @@ static void enter(exchange *ex, session_request *r) {
                         on_granted(&r->work, &refusal);
         } else if (text.size == 0 || session_restore_state(&r->stream.session, text) ||
                    hrana_streams_take(ex, text, &r->stream)) {
-                r->is_failed_over = ex->op->attempt != 0 && r->stream.session.phase == PHASE_IN_DOUBT;
+                r->is_failed_over = ex->key.attempt != 0 && r->stream.session.phase == PHASE_IN_DOUBT;
                 resume(&r->work);
         } else {
                 api_refuse_invalid(ex, API_BAD_SESSION);
@@ -385,13 +386,13 @@ void session_request_start(exchange *ex, request_plan plan, bool as_query) {
         }
         r->stream.session.gw = ex->gw;
         session_work_init(&r->work, &protocol, &r->stream.session, ex);
-        ex->op->as_query = as_query;
-        ex->op->may_write_later = as_query && ex->may_write;
+        operation_prepare(ex)->as_query = as_query;
+        operation_prepare(ex)->may_write_later = as_query && ex->may_write;
         r->may_write = ex->may_write;
         r->pretty = ex->params.pretty;
         ex->params.pretty = false; /* the calls' documents are put together before that */
         r->work.key = http_conn_request(ex->conn)->idempotency_key;
-        r->run = rq_buf_bytes(&ex->op->statements);
+        r->run = rq_buf_bytes(&ex->op->request.statements);
         r->cut = ex->params.transaction ? r->run.size : CUT_UNKNOWN;
         r->plan = plan;
         ex->on_free = on_free;

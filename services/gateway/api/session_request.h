@@ -17,7 +17,7 @@ bool session_request_needs_writer(const exchange *ex, const request_plan *plan);
 /* Whether the request names a session that has temporary objects or an open transaction. */
 bool session_request_has_private_state(const exchange *ex);
 
-/* Runs ex->op->statements, and answers. as_query: as /db/query. */
+/* Runs ex->op->request.statements, and answers. as_query: as /db/query. */
 void session_request_start(exchange *ex, request_plan plan, bool as_query);
 
 #endif

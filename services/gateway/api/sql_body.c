@@ -54,7 +54,7 @@ static rq_err begin_parser(exchange *ex) {
                 request->parser = gw->bodies[--gw->body_count];
         else
                 r = json_body_new(&request->parser);
-        return r < 0 ? r : json_body_begin(request->parser, &ex->op->statements);
+        return r < 0 ? r : json_body_begin(request->parser, &operation_prepare(ex)->statements);
 }
 
 void sql_body_begin(exchange *ex, bool or_text) {
@@ -76,7 +76,8 @@ void sql_body_begin(exchange *ex, bool or_text) {
 /* Counts the memory of a body: what has come of it, or what was made of it, if that is more. */
 static bool charge(exchange *ex) {
         const sql_body *request = exchange_own(ex);
-        return share_take_body(ex, ex->op->statements.size > request->bytes ? ex->op->statements.size : request->bytes);
+        const size_t parsed = ex->op->request.statements.size;
+        return share_take_body(ex, parsed > request->bytes ? parsed : request->bytes);
 }
 
 void sql_body_take(exchange *ex, rq_bytes piece) {
@@ -135,8 +136,8 @@ static void on_parsed(parsing *job, exchange *ex) {
                 rq_buf_done(&body->statements);
                 return;
         }
-        ex->op->statements = body->statements;
-        json_body_move(body->parser, &ex->op->statements);
+        operation_prepare(ex)->statements = body->statements;
+        json_body_move(body->parser, &operation_prepare(ex)->statements);
         ((sql_body *) exchange_own(ex))->parser = body->parser;
         if (charge(ex))
                 ex->endpoint->functions->complete(ex);
@@ -163,7 +164,8 @@ static bool parse_gathered(exchange *ex) {
         }
         *large = (large_body) { .parsing = { .run = parse_large, .done = on_parsed },
                                 .parser = RQ_TAKE(request->parser, NULL), .text = RQ_TAKE(ex->body, (rq_buf) {0}),
-                                .statements = RQ_TAKE(ex->op->statements, (rq_buf) {0}), .is_text = request->is_text };
+                                .statements = RQ_TAKE(operation_prepare(ex)->statements, (rq_buf) {0}),
+                                .is_text = request->is_text };
         json_body_move(large->parser, &large->statements);
         parsing_start(&large->parsing, ex);
         return false;
@@ -182,7 +184,7 @@ bool sql_body_end(exchange *ex, json_body_result *ret_result) {
         if (request->parser != NULL)
                 r = json_body_end(request->parser, ret_result);
         else if (ex->params.has_q)
-                r = json_body_of_text(ex->params.q, &ex->op->statements, ret_result);
+                r = json_body_of_text(ex->params.q, &operation_prepare(ex)->statements, ret_result);
         else
                 *ret_result = (json_body_result) { .all_may_be_read = true };
         if (r == RQ_ETOOBIG)

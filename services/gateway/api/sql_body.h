@@ -1,5 +1,5 @@
 /* A request's body that has statements, as JSON or as SQL text. While the body comes, they become a
- * run of messages/statement.h in ex->op->statements. This is for endpoints whose body is BODY_SQL. Their own
+ * run of messages/statement.h in ex->op->request.statements. This is for endpoints whose body is BODY_SQL. Their own
  * state (exchange_own) begins with a sql_body.
  *
  * From a very large value or object on, the rest of the body is gathered, and parsed on a thread. */

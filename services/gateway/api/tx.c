@@ -81,7 +81,7 @@ static void begin(exchange *ex) {
 
 /* Borrows the buffer until on_free(). */
 static rq_err put(session_work *work) {
-        work->statements = RQ_TAKE(work->client->op->statements, (rq_buf) {0});
+        work->statements = RQ_TAKE(operation_prepare(work->client)->statements, (rq_buf) {0});
         return RQ_OK;
 }
 
@@ -134,7 +134,7 @@ static void respond(session_work *work) {
         }
         char token[OPERATION_TOKEN_BYTES];
         http_head head = step->head;
-        head.fields = operation_token(work->client, work->client->op->done_index, token);
+        head.fields = operation_token(work->client, work->client->op->outcome.index, token);
         reason_add(work->client->conn, work->reason);
         api_respond_take(work->client, &head, &step->response);
 }
@@ -144,7 +144,7 @@ static void on_free(exchange *ex) {
         tx_step *step = ((tx_request *) exchange_own(ex))->step;
         sql_body_done(ex);
         if (step->work.statements.data != NULL)
-                ex->op->statements = RQ_TAKE(step->work.statements, (rq_buf) {0});
+                operation_prepare(ex)->statements = RQ_TAKE(step->work.statements, (rq_buf) {0});
         session_work_done(&step->work);
         rq_buf_done(&step->response);
         free(step);

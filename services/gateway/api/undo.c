@@ -204,7 +204,7 @@ static void ask(exchange *ex);
 
 /* The store's response can't know of the size limit, which the gateway applies. */
 static void take_preview(exchange *ex, const Rq__Changes *m, rq_bytes response) {
-        load_limit limit = { .limit_bytes = ex->op->size_limit, .is_exceeded = ex->op->is_above_limit };
+        load_limit limit = { .limit_bytes = ex->facts.size_limit, .is_exceeded = ex->facts.is_above_limit };
         char problem[LOAD_LIMIT_PROBLEM_BYTES], words[WORDS_BYTES];
         rq_buf document = {0};
         load_limit_set_growth(&limit, m->growth_bytes);
@@ -231,8 +231,8 @@ static void load_flush(exchange *ex) {
 
 /* When the chunk that this sends is applied here, so are the writes that were under way before the lock was granted. */
 static void take_lock(exchange *ex) {
-        if (rq_uuid_is_zero(&ex->op->interactive.id)) {
-                ex->op->interactive.id = rq_uuid_random();
+        if (rq_uuid_is_zero(operation_transaction(ex))) {
+                operation_prepare(ex)->interactive.id = rq_uuid_random();
                 ex->deadline_us = rq_clock_mono_us() + ANSWER_WAIT_US;
         }
         if (!writers_take_lock(ex, take_lock))
@@ -312,8 +312,8 @@ static void ask(exchange *ex) {
 
 static void end_plan(exchange *ex) {
         backend_cancel(ex->gw, ex->id);
-        if (!rq_uuid_is_zero(&ex->op->interactive.id))
-                writers_end(ex->gw, ex->params.database, &ex->op->interactive.id, WRITER_ENDED);
+        if (!rq_uuid_is_zero(operation_transaction(ex)))
+                writers_end(ex->gw, ex->params.database, operation_transaction(ex), WRITER_ENDED);
 }
 
 /* False: the request was refused. Older members can't execute this version's plans. */

@@ -64,14 +64,14 @@ uint64_t access_refresh_read_catalog(void *gw, bool linearizable) { return want(
 
 static void on_late(exchange *ex) {
         exchange_end_wait(ex);
-        ex->op->on_resolved(ex, &late);
+        ex->on_resolved(ex, &late);
 }
 
 void access_refresh(exchange *ex, bool linearizable, access_refreshed *done) {
         static const exchange_wait for_read = { .on_deadline = on_late };
         reader *r = reader_of(ex->gw, linearizable);
         (void) want(r);
-        ex->op->on_resolved = done;
+        ex->on_resolved = done;
         rq_list_remove(&ex->waiting);
         rq_list_append(&r->waiting_next, &ex->waiting);
         exchange_hold(ex, &for_read, exchange_time_left_us(ex));
@@ -137,7 +137,7 @@ static void finish(reader *r, const failure_answer *refusal) {
         while (!rq_list_empty(&r->waiting)) {
                 exchange *ex = RQ_LIST_ENTRY(r->waiting.next, exchange, waiting);
                 exchange_end_wait(ex);
-                ex->op->on_resolved(ex, refusal);
+                ex->on_resolved(ex, refusal);
         }
         r->gw->access_refresher->on_checked(r->gw, check, stage, 0);
 }
@@ -149,13 +149,13 @@ static void on_read(exchange *ex, unsigned status, rq_bytes result) {
         gateway *gw = ex->gw;
         struct access_refresher *all = gw->access_refresher;
         const uint64_t started_us = ex->started_ns / 1000, generation = gw->access_copy.generation;
-        const rq_err taken = status != 200 || ex->op->result_cut
+        const rq_err taken = status != 200 || ex->op->outcome.is_cut
                                      ? RQ_EIO
                                      : access_copy_take(&gw->access_copy, result,
                                                         r->announcements == all->announcements);
-        failure_answer refusal = ex->op->error == ERROR_TIMEOUT ? late : unreadable;
+        failure_answer refusal = ex->op->outcome.error == ERROR_TIMEOUT ? late : unreadable;
         if (status == 503) {
-                refusal.error = ex->op->error;
+                refusal.error = ex->op->outcome.error;
                 refusal.retry_after_s = refusal.error != ERROR_NO_LEADER;
                 (void) snprintf(refusal.text, sizeof refusal.text, "%.*s", (int) result.size,
                                 (const char *) result.data);
@@ -184,19 +184,21 @@ static void send_read(reader *r) {
         query.takes_delta = gw->access_copy.takes_delta;
         r->announcements = gw->access_refresher->announcements;
         exchange *ex = exchange_open_internal(gw, READ_PATIENCE_US);
-        if (ex == NULL || rq_buf_reserve(&ex->op->more, rq__catalog_query__get_packed_size(&query)) < 0) {
+        if (ex == NULL ||
+            rq_buf_reserve(&operation_prepare(ex)->more, rq__catalog_query__get_packed_size(&query)) < 0) {
                 if (ex != NULL)
                         exchange_free(ex);
                 finish(r, &unreadable);
                 return;
         }
-        operation *op = ex->op;
+        operation_request *request = operation_prepare(ex);
         *(reader **) exchange_own(ex) = r;
-        op->more.size = rq__catalog_query__pack(&query, op->more.data);
-        op->kind = EXCHANGE_OWN;
-        op->of_catalog = op->reads_users = true;
-        op->level = r->is_linearizable ? READ_LINEARIZABLE : READ_NONE;
-        op->way = r->is_linearizable ? WAY_READ : WAY_QUERY;
+        request->more.size = rq__catalog_query__pack(&query, request->more.data);
+        request->kind = EXCHANGE_OWN;
+        request->of_catalog = true;
+        request->horizon = HORIZON_VISIBLE;
+        request->level = r->is_linearizable ? READ_LINEARIZABLE : READ_NONE;
+        request->way = r->is_linearizable ? WAY_READ : WAY_QUERY;
         backend_start_call(ex, on_read);
 }
 

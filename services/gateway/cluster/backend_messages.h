@@ -4,13 +4,15 @@
 
 #include "cluster/operation.h"
 
+struct operation_attempt;
+
 /* NULL: the request has to wait, for the reason that backend_why_unlinked() gives. */
 ipc_link *backend_link_of(const exchange *ex);
 const char *backend_why_unlinked(const exchange *ex);
 bool backend_lacks_store(const exchange *ex); /* one of those reasons */
 
-/* link: of backend_link_of(). Notes the route in op->trip. Errors: RQ_EPIPE, RQ_ETOOBIG, and others for overload. */
-rq_err backend_send_message(exchange *ex, ipc_link *link, uint64_t left_us);
+/* link: of backend_link_of(). Errors: RQ_EPIPE, RQ_ETOOBIG, and others for overload. */
+rq_err backend_send_message(exchange *ex, ipc_link *link, uint64_t left_us, struct operation_attempt *ret_attempt);
 
 /* Appends the SqlEntry of a write of statements. Errors: RQ_ENOMEM. */
 rq_err backend_put_entry(const exchange *ex, rq_buf *out);

@@ -5,6 +5,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cluster/idempotency.h"
+#include "cluster/progress.h"
 #include "cluster/sql_reasons.h"
 #include "compat_0_3.h"
 #include "json/json_seconds.h"
@@ -24,7 +25,7 @@ static size_t write_tail(const exchange *ex, const result_header *result, char t
                 (void) json_seconds(rq_clock_mono_ns() - ex->started_ns, seconds);
                 n += (size_t) snprintf(tail + n, TAIL_BYTES_MAX - n, "%s\"time\"%s%s", before, colon, seconds);
         }
-        bool via_log = result->via_log || (ex->op->way == WAY_READ && ex->op->level == READ_STRONG);
+        bool via_log = result->via_log || (ex->op->request.way == WAY_READ && ex->op->request.level == READ_STRONG);
         if (ex->params.raft_index && via_log && result->index > 0)
                 n += (size_t) snprintf(tail + n, TAIL_BYTES_MAX - n, "%s\"raft_index\"%s%llu", before, colon,
                                        (unsigned long long) result->index);
@@ -44,90 +45,84 @@ rq_err backend_put_tail(const exchange *ex, uint64_t index, bool via_log, rq_buf
         return rq_buf_append(document, tail, write_tail(ex, &result, tail));
 }
 
-bool backend_has_part(const exchange *ex) {
-        return ex->op->kind != EXCHANGE_ANSWERS && (ex->op->result.size > 0 || ex->op->result_cut);
-}
-
 void backend_send_credit(const exchange *ex, uint64_t bytes) {
         ipc_link *store = ipc_connector_link(ex->gw->store);
         if (store != NULL)
                 (void) message_send_credit(store, ex->id, bytes);
 }
 
-static void collect(exchange *ex, const result_header *result, rq_bytes piece) {
-        /* Nothing is taken behind a gap, so that the text stays the beginning of the result. */
-        const size_t limit =
-                ex->op->kind == EXCHANGE_CALL || ex->op->of_catalog ? RECORD_BODY_BYTES_MAX : COLLECTED_BYTES_MAX;
-        if (ex->op->result.size + piece.size > limit || ex->op->result_cut ||
-            rq_buf_append_bytes(&ex->op->result, piece) < 0)
-                ex->op->result_cut = true;
-        ex->op->done_index = result->index;
-        ex->op->done_status = result->status;
-        if (result->last && !result->has_status && !ex->op->result_cut) {
-                const int step = (int) ex->op->interactive.step - STEP_RUN;
-                ex->op->done_status = compat_0_3_status(result, rq_buf_bytes(&ex->op->result), step);
-        }
-        if (ex->op->trip.link_lost && !result->last) { /* no longer in doubt: the store has the rest, too */
-                ex->op->trip.link_lost = false;
-                exchange_set_deadline(ex, exchange_time_left_us(ex));
-        }
-        if (!result->last && ex->op->result_cut) /* the rest would be discarded */
-                backend_cancel(ex->gw, ex->id);
-        else if (!result->last && (ex->op->withholds_credit == NULL || !ex->op->withholds_credit(ex, piece.size)))
-                backend_send_credit(ex, piece.size);
-        if (result->last || ex->op->result_cut)
-                ex->op->done(ex, 200, rq_buf_bytes(&ex->op->result));
+static void end_collecting(exchange *ex) {
+        progress_end(ex);
+        ex->op->request.done(ex, 200, rq_buf_bytes(&ex->op->outcome.result));
 }
 
-static void hand_over(exchange *ex, const result_header *result, rq_bytes piece) {
-        ex->state = EX_STREAMING;
-        ex->op->trip.credit_due += piece.size;
-        exchange_set_deadline(ex, exchange_timeout_us(ex));
-        ex->op->done_index = result->index;
-        ex->op->on_chunk(ex, piece, result->last);
+static void collect(exchange *ex, const result_header *result, rq_bytes chunk) {
+        const operation_request *request = &ex->op->request;
+        operation_outcome *outcome = &ex->op->outcome;
+        const size_t limit =
+                request->kind == EXCHANGE_CALL || request->of_catalog ? RECORD_BODY_BYTES_MAX : COLLECTED_BYTES_MAX;
+        outcome->is_cut = outcome->result.size + chunk.size > limit || rq_buf_append_bytes(&outcome->result, chunk) < 0;
+        outcome->index = result->index;
+        outcome->status = result->status;
+        if (result->last && !result->has_status && !outcome->is_cut) {
+                const int step = (int) request->interactive.step - STEP_RUN;
+                outcome->status = compat_0_3_status(result, rq_buf_bytes(&outcome->result), step);
+        }
+        if (result->last || outcome->is_cut) {
+                if (!result->last) /* the rest would be discarded */
+                        backend_cancel(ex->gw, ex->id);
+                end_collecting(ex);
+                return;
+        }
+        progress_collect(ex);
+        if (request->withholds_credit == NULL || !request->withholds_credit(ex, chunk.size))
+                backend_send_credit(ex, chunk.size);
+}
+
+static void hand_over(exchange *ex, const result_header *result, rq_bytes chunk) {
+        ex->op->outcome.index = result->index;
+        if (result->last)
+                progress_end(ex);
+        else
+                progress_stream(ex, chunk.size);
+        ex->op->request.on_chunk(ex, chunk, result->last);
 }
 
 void backend_end_with_part(exchange *ex) {
-        ex->op->result_cut = true;
-        ex->op->done(ex, 200, rq_buf_bytes(&ex->op->result));
+        ex->op->outcome.is_cut = true;
+        end_collecting(ex);
 }
 
-static void begin_streaming(exchange *ex, const http_head *head) {
-        if (ex->state == EX_STREAMING)
-                return;
-        ex->state = EX_STREAMING;
-        http_answer_begin(ex->conn, head);
-}
+static bool is_streaming(const exchange *ex) { return progress_of(ex)->phase == OP_STREAMING; }
 
-/* Passes a piece of the result on to the client. The store gets its bytes back as credit when the
- * client has taken them. */
-static void pass_on(exchange *ex, size_t result_bytes, rq_bytes piece) {
-        ex->op->trip.credit_due += result_bytes;
-        /* From here on the time limit is for the next piece. */
-        exchange_set_deadline(ex, exchange_timeout_us(ex));
-        http_answer_piece(ex->conn, piece);
+/* To be called before a chunk is passed on. The store gets its bytes back as credit when the client has read them. */
+static void stream(exchange *ex, const http_head *head, size_t result_bytes) {
+        const bool is_first = !is_streaming(ex);
+        progress_stream(ex, result_bytes);
+        if (is_first)
+                http_answer_begin(ex->conn, head);
 }
 
 /* Passes on a piece of a file, whatever is in it. */
 static rq_err pass_on_file(exchange *ex, const result_header *result, rq_bytes piece) {
         char token[OPERATION_TOKEN_BYTES];
-        const http_head head = { .status = 200, .content_type = ex->op->file_type, .served_by = true,
+        const http_head head = { .status = 200, .content_type = ex->op->request.file_type, .served_by = true,
                                  .index = result->index, .fields = operation_token(ex, result->index, token) };
         RQ_CLEANUP(rq_buf_done) rq_buf packed = {0};
         size_t size = piece.size;
-        bool packed_all = ex->op->gzip == NULL;
+        bool packed_all = ex->op->request.gzip == NULL;
         if (!packed_all) {
-                if (gzip_run(ex->op->gzip, &piece, result->last, &packed, SIZE_MAX, &packed_all) < 0)
+                if (gzip_run(ex->op->request.gzip, &piece, result->last, &packed, SIZE_MAX, &packed_all) < 0)
                         return RQ_ENOMEM;
                 piece = rq_buf_bytes(&packed);
         }
-        begin_streaming(ex, &head);
+        stream(ex, &head, size);
         if (!result->last) {
-                pass_on(ex, size, piece);
+                http_answer_piece(ex->conn, piece);
                 return RQ_OK;
         }
         http_conn *conn = ex->conn;
-        ex->op->done_index = result->index;
+        ex->op->outcome.index = result->index;
         if (ex->endpoint->functions->sent != NULL && result->status.error == ERROR_NONE)
                 ex->endpoint->functions->sent(ex);
         exchange_free(ex);
@@ -144,7 +139,7 @@ static void pass_on_json(exchange *ex, const result_header *result, rq_bytes pie
         if (result->last) {
                 char tail[TAIL_BYTES_MAX];
                 size_t tail_size = write_tail(ex, result, tail);
-                bool streaming = ex->state == EX_STREAMING;
+                const bool streaming = is_streaming(ex);
                 head.error = result->status.request_error;
                 if (result->status.error != ERROR_NONE && !streaming)
                         sql_reason_add(ex, result->status.error, piece);
@@ -155,14 +150,14 @@ static void pass_on_json(exchange *ex, const result_header *result, rq_bytes pie
                         http_answer(conn, &head, piece, rq_bytes_of(tail, tail_size));
                 return;
         }
-        begin_streaming(ex, &head);
-        pass_on(ex, piece.size, piece);
+        stream(ex, &head, piece.size);
+        http_answer_piece(ex->conn, piece);
 }
 
 rq_err backend_deliver(exchange *ex, const result_header *result, rq_bytes piece) {
-        if (ex->op->kind != EXCHANGE_ANSWERS)
-                (ex->op->on_chunk != NULL ? hand_over : collect)(ex, result, piece);
-        else if (ex->op->is_file)
+        if (ex->op->request.kind != EXCHANGE_ANSWERS)
+                (ex->op->request.on_chunk != NULL ? hand_over : collect)(ex, result, piece);
+        else if (ex->op->request.is_file)
                 return pass_on_file(ex, result, piece);
         else
                 pass_on_json(ex, result, piece);
@@ -171,15 +166,15 @@ rq_err backend_deliver(exchange *ex, const result_header *result, rq_bytes piece
 
 void backend_give_credit(exchange *ex) {
         ipc_link *store = ipc_connector_link(ex->gw->store);
-        if (ex->state != EX_STREAMING || ex->op->trip.credit_due < CREDIT_BYTES_MIN || store == NULL)
-                return;
-        if (message_send_credit(store, ex->id, ex->op->trip.credit_due) >= 0)
-                ex->op->trip.credit_due = 0;
+        const uint64_t due = progress_of(ex)->credit_due;
+        if (is_streaming(ex) && due >= CREDIT_BYTES_MIN && store != NULL &&
+            message_send_credit(store, ex->id, due) >= 0)
+                progress_clear_credit(ex);
 }
 
 /* Real credit follows only when the client has read nearly all that is queued, which the store may not wait for. */
 void backend_on_progress(const exchange *ex) {
-        if (ex->state == EX_STREAMING)
+        if (is_streaming(ex))
                 backend_send_credit(ex, 0);
 }
 

@@ -42,14 +42,14 @@ static exchange *open_step(gateway *gw, uint64_t timeout_us, const ProtobufCMess
         exchange *ex = exchange_open_internal(gw, timeout_us);
         if (ex == NULL)
                 return NULL;
-        operation *op = ex->op;
-        if (rq_buf_reserve(&op->more, protobuf_c_message_get_packed_size(message) + 1) < 0) {
+        operation_request *request = operation_prepare(ex);
+        if (rq_buf_reserve(&request->more, protobuf_c_message_get_packed_size(message) + 1) < 0) {
                 exchange_free(ex);
                 return NULL;
         }
-        op->more.size = protobuf_c_message_pack(message, op->more.data);
-        op->kind = EXCHANGE_OWN;
-        op->of_catalog = true;
+        request->more.size = protobuf_c_message_pack(message, request->more.data);
+        request->kind = EXCHANGE_OWN;
+        request->of_catalog = true;
         *(step *) exchange_own(ex) = own;
         return ex;
 }
@@ -73,9 +73,9 @@ static failure_answer answer_of(unsigned status, error_code error, rq_bytes text
 static void on_read(exchange *ex, unsigned status, rq_bytes result) {
         catalog_read_done *done = ((const step *) exchange_own(ex))->on_read;
         database_catalog catalog = {0};
-        const bool is_read = status == 200 && !ex->op->result_cut && catalog_unpack(result, &catalog) >= 0;
+        const bool is_read = status == 200 && !ex->op->outcome.is_cut && catalog_unpack(result, &catalog) >= 0;
         const failure_answer refusal =
-                status != 200 ? answer_of(status, ex->op->error, result)
+                status != 200 ? answer_of(status, ex->op->outcome.error, result)
                               : answer_of(503, ERROR_UNAVAILABLE, rq_bytes_text("the catalog could not be read"));
         exchange *client = wake_client(ex);
         exchange_free(ex);
@@ -100,9 +100,10 @@ static void start_read(exchange *client, const Rq__CatalogQuery *query, read_lev
                 ex->params.min_epoch = client->params.min_epoch;
                 ex->params.has_min_epoch = client->params.has_min_epoch;
         }
-        ex->op->awaits_restore = client->admitted_id != 0 && !client->op->ignores_restore;
-        ex->op->level = level;
-        ex->op->way = level == READ_NONE ? WAY_QUERY : WAY_READ;
+        operation_request *request = operation_prepare(ex);
+        request->awaits_restore = client->admitted_id != 0 && !client->op->request.ignores_restore;
+        request->level = level;
+        request->way = level == READ_NONE ? WAY_QUERY : WAY_READ;
         exchange_hold(client, &for_catalog, HOLD_US);
         backend_start_call(ex, on_read);
 }
@@ -135,14 +136,14 @@ static unsigned status_of(error_code error) {
 /* Consensus names the older member in its text. */
 static bool waits_for_upgrade(const exchange *ex) {
         const node_view *node = &ex->gw->node;
-        return ex->op->failed_how == FAILED_REFUSED && ex->op->failed_for == FAILED_OTHER && node->known &&
+        return ex->op->outcome.effect == FAILED_REFUSED && ex->op->outcome.reason == FAILED_OTHER && node->known &&
                node->feature_level < (backend_uses_access(ex) ? ACCESS_LEVEL : DATABASES_LEVEL);
 }
 
 static failure_answer refusal_of(const exchange *ex, unsigned status, rq_bytes text, const Rq__CatalogResult *result) {
-        const error_code error = ex->op->done_status.request_error;
+        const error_code error = ex->op->outcome.status.request_error;
         if (status != 200)
-                return answer_of(status, waits_for_upgrade(ex) ? ERROR_UPGRADE_PENDING : ex->op->error, text);
+                return answer_of(status, waits_for_upgrade(ex) ? ERROR_UPGRADE_PENDING : ex->op->outcome.error, text);
         if (result == NULL)
                 return answer_of(504, ERROR_OUTCOME_UNKNOWN,
                                  rq_bytes_text("the outcome is unknown: GET /databases or /access shows it"));
@@ -152,14 +153,14 @@ static failure_answer refusal_of(const exchange *ex, unsigned status, rq_bytes t
 
 static void on_changed(exchange *ex, unsigned status, rq_bytes bytes) {
         catalog_change_done *done = ((const step *) exchange_own(ex))->on_changed;
-        Rq__CatalogResult *result = status == 200 && !ex->op->result_cut
+        Rq__CatalogResult *result = status == 200 && !ex->op->outcome.is_cut
                                             ? rq__catalog_result__unpack(NULL, bytes.size, bytes.data)
                                             : NULL;
         const bool is_done = result != NULL && result->error[0] == '\0';
         const failure_answer refusal = refusal_of(ex, status, bytes, result);
         exchange *client = wake_client(ex);
         if (client != NULL)
-                client->op->done_index = ex->op->done_index;
+                client->op->outcome.index = ex->op->outcome.index;
         exchange_free(ex);
         if (client != NULL)
                 done(client, is_done ? NULL : &refusal, is_done ? result : NULL);
@@ -189,7 +190,7 @@ void catalog_respond_with_index(exchange *ex, const failure_answer *refusal, con
                 api_refuse_failed(ex, refusal);
                 return;
         }
-        (void) snprintf(text, sizeof text, "{\"index\":%llu}", (unsigned long long) ex->op->done_index);
+        (void) snprintf(text, sizeof text, "{\"index\":%llu}", (unsigned long long) ex->op->outcome.index);
         api_respond(ex, &(http_head) { .status = 200, .content_type = API_JSON, .served_by = true },
                     rq_bytes_text(text), rq_bytes_text("\n"));
 }

@@ -12,7 +12,7 @@ typedef struct switch_request {
 /* The store returns one result if the setting holds now, and none if a member is too old. */
 static bool was_switched(const exchange *ex, rq_bytes result) {
         json_t *results = backend_parse_results(result);
-        const bool switched = ex->op->done_status.error == ERROR_NONE && json_array_size(results) > 0;
+        const bool switched = ex->op->outcome.status.error == ERROR_NONE && json_array_size(results) > 0;
         json_decref(results);
         return switched;
 }
@@ -20,11 +20,12 @@ static bool was_switched(const exchange *ex, rq_bytes result) {
 static void on_switched(exchange *ex, unsigned status, rq_bytes result) {
         const switch_request *r = exchange_own(ex);
         char text[FAILURE_TEXT_BYTES];
-        http_head head = { .status = status, .error = ex->op->error, .content_type = API_TEXT, .served_by = true };
+        http_head head = { .status = status, .error = ex->op->outcome.error, .content_type = API_TEXT,
+                           .served_by = true };
         if (status != 200) {
                 (void) snprintf(text, sizeof text, "%.*s", (int) result.size, (const char *) result.data);
         } else if (was_switched(ex, result)) {
-                (void) snprintf(text, sizeof text, "{\"index\":%llu}", (unsigned long long) ex->op->done_index);
+                (void) snprintf(text, sizeof text, "{\"index\":%llu}", (unsigned long long) ex->op->outcome.index);
                 head.content_type = API_JSON;
         } else {
                 (void) snprintf(text, sizeof text,
@@ -37,14 +38,14 @@ static void on_switched(exchange *ex, unsigned status, rq_bytes result) {
 }
 
 void cluster_switch(exchange *ex, rq_bytes field, const char *version) {
-        if (rq_buf_append_bytes(&ex->op->more, field) < 0) {
+        if (rq_buf_append_bytes(&operation_prepare(ex)->more, field) < 0) {
                 api_refuse(ex, 503, ERROR_OVERLOADED, "out of memory, nothing was done");
                 return;
         }
         ((switch_request *) exchange_own(ex))->version = version;
         ex->params.pretty = false;
-        ex->op->way = WAY_PROPOSE;
-        ex->op->request_mode = true;
-        ex->op->kind = EXCHANGE_OWN;
+        operation_prepare(ex)->way = WAY_PROPOSE;
+        operation_prepare(ex)->request_mode = true;
+        operation_prepare(ex)->kind = EXCHANGE_OWN;
         backend_start_call(ex, on_switched);
 }

@@ -42,16 +42,16 @@ void contention_forget(gateway *gw, writer *w) { forget(&gw->locks->writers, w);
 static void hash_first_statement(const operation *op, transaction_run *run) {
         rq_bytes sql = {0};
         size_t size = 0;
-        (void) statements_next(rq_buf_bytes(&op->statements), &size, &sql);
+        (void) statements_next(rq_buf_bytes(&op->request.statements), &size, &sql);
         size = size < HASHED_BYTES_MAX ? size : HASHED_BYTES_MAX;
         run->shape = sql_shape_hash(sql);
-        run->statement = size > 0 ? rq_crc32c(0, op->statements.data, size) : 0;
+        run->statement = size > 0 ? rq_crc32c(0, op->request.statements.data, size) : 0;
         run->reads = run->shape ^ (sql_may_be_read(sql) ? run->statement : 0);
 }
 
 void contention_note_read(const exchange *ex) {
-        const rq_buf *sql = &ex->op->statements;
-        writer *w = contention_find(ex->gw, &ex->op->interactive.id);
+        const rq_buf *sql = &ex->op->request.statements;
+        writer *w = contention_find(ex->gw, operation_transaction(ex));
         if (w != NULL && !w->asks_for_lock && sql->size > 0)
                 w->run.reads = rq_crc32c(w->run.reads, sql->data,
                                          sql->size < HASHED_BYTES_MAX ? sql->size : HASHED_BYTES_MAX);
@@ -63,13 +63,14 @@ writer *contention_begin(const exchange *ex, bool is_concurrent) {
         if (all->by_id.count == WRITERS_MAX)
                 forget(all, oldest(all));
         writer *w = malloc(sizeof *w);
-        if (w == NULL || rq_table_put(&all->by_id, transaction_hash(&op->interactive.id), w) < 0) {
+        if (w == NULL || rq_table_put(&all->by_id, transaction_hash(operation_transaction(ex)), w) < 0) {
                 free(w);
                 return NULL;
         }
         const uint64_t now_us = rq_clock_mono_us();
-        *w = (writer) { .id = op->interactive.id, .held_us = now_us, .asks_for_lock = op->writes && !is_concurrent,
-                        .ignores_mode = op->begin_mode == SQL_BEGINS_CONCURRENT,
+        *w = (writer) { .id = *operation_transaction(ex), .held_us = now_us,
+                        .asks_for_lock = op->request.writes && !is_concurrent,
+                        .ignores_mode = op->request.begin_mode == SQL_BEGINS_CONCURRENT,
                         .run = { .begun_us = now_us, .is_concurrent = is_concurrent } };
         rq_list_append(&all->by_age, &w->node);
         if (w->asks_for_lock)
@@ -79,7 +80,8 @@ writer *contention_begin(const exchange *ex, bool is_concurrent) {
         if (lock != NULL && lock->conflicts != NULL) {
                 const conflict_advice advice = conflict_history_advise(lock->conflicts, &w->run);
                 w->is_slow = advice.is_slow;
-                w->falls_back = advice.takes_lock && (op->writes || w->is_slow || write_lock_allows_brief(lock));
+                w->falls_back = advice.takes_lock &&
+                                (op->request.writes || w->is_slow || write_lock_allows_brief(lock));
         }
         return w;
 }
@@ -119,7 +121,7 @@ void contention_learn(gateway *gw, uint64_t database, const writer *w, bool has_
 
 const char *contention_advice(const exchange *commit) {
         const gateway *gw = commit->gw;
-        const writer *w = contention_find(gw, &commit->op->interactive.id);
+        const writer *w = contention_find(gw, operation_transaction(commit));
         if (w == NULL)
                 return NULL;
         if (w->has_lost_lock && (w->asks_for_lock || w->commit_us - w->held_us > 2 * write_lock_brief_us(gw)))

@@ -93,7 +93,7 @@ transaction_mode database_transaction_mode(const gateway *gw, uint64_t database)
 }
 
 bool database_is_read_only(const exchange *ex) {
-        return ex->params.database == DEFAULT_DATABASE ? ex->gw->names->default_is_read_only : ex->op->is_read_only;
+        return ex->params.database == DEFAULT_DATABASE ? ex->gw->names->default_is_read_only : ex->facts.is_read_only;
 }
 
 bool database_is_dropped(const gateway *gw, uint64_t database) {
@@ -174,11 +174,11 @@ static void on_confirmed(exchange *ex, const failure_answer *refusal, const data
         ex->params.database_is_hint = false;
         if (entry != NULL) {
                 ex->params.database = entry->number;
-                ex->op->size_limit = entry->size_limit;
-                ex->op->is_above_limit = entry->size_limit != 0 && entry->bytes > entry->size_limit;
-                ex->op->is_read_only = (entry->switches & setting_bit(DB_SETTING_READ_ONLY)) != 0;
-                ex->op->lost_name_index = entry->lost_name_index;
-                ex->op->took_name_index = entry->took_name_index;
+                ex->facts.size_limit = entry->size_limit;
+                ex->facts.is_above_limit = entry->size_limit != 0 && entry->bytes > entry->size_limit;
+                ex->facts.is_read_only = (entry->switches & setting_bit(DB_SETTING_READ_ONLY)) != 0;
+                ex->facts.lost_name_index = entry->lost_name_index;
+                ex->facts.took_name_index = entry->took_name_index;
                 remember(ex->gw->names, name, entry->number);
                 usage_add_database(&ex->gw->usage, entry->number, name);
         } else if (refusal == NULL) {
@@ -186,7 +186,7 @@ static void on_confirmed(exchange *ex, const failure_answer *refusal, const data
                 missing = catalog_refuse_missing(name->text);
                 refusal = &missing;
         }
-        ex->op->on_resolved(ex, refusal);
+        ex->on_resolved(ex, refusal);
 }
 
 static bool needs_no_leader(const exchange *ex) {
@@ -202,7 +202,7 @@ static bool may_need_no_leader(const exchange *ex) {
 }
 
 void database_confirm(exchange *ex, database_resolved *done) {
-        ex->op->on_resolved = done;
+        ex->on_resolved = done;
         catalog_read(ex, ex->database_name.text, READ_LINEARIZABLE, on_confirmed);
 }
 
@@ -211,7 +211,7 @@ bool database_may_be_unknown(const gateway *gw) { return leader_is_known(gw) || 
 /* Only a request that needs no leader takes this node's word that a name is missing. */
 static void on_read_locally(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
         if (refusal == NULL && catalog->count == 0 && (!needs_no_leader(ex) || database_may_be_unknown(ex->gw)))
-                database_confirm(ex, ex->op->on_resolved);
+                database_confirm(ex, ex->on_resolved);
         else
                 on_confirmed(ex, refusal, catalog);
 }
@@ -243,7 +243,7 @@ static void look_up(exchange *ex, bool locally, uint64_t expected, database_reso
                 database_confirm(ex, done);
                 return;
         }
-        ex->op->on_resolved = done;
+        ex->on_resolved = done;
         if (ex->params.min_index < expected)
                 ex->params.min_index = expected;
         if (!locally && leader_is_known(ex->gw))
@@ -257,20 +257,20 @@ static void on_hint_read(exchange *ex, const failure_answer *refusal, const data
         if (refusal != NULL) {
                 on_confirmed(ex, refusal, catalog);
         } else if (entry == NULL) {
-                look_up(ex, false, DEFAULT_DATABASE, ex->op->on_resolved);
+                look_up(ex, false, DEFAULT_DATABASE, ex->on_resolved);
         } else {
                 remember(ex->gw->names, &ex->database_name, entry->number);
                 usage_add_database(&ex->gw->usage, entry->number, &ex->database_name);
                 ex->params.database = entry->number;
                 ex->params.database_is_hint = true;
-                ex->op->on_resolved(ex, NULL);
+                ex->on_resolved(ex, NULL);
         }
 }
 
 /* This node's catalog gives as good a hint as the cache. A local read then never waits for a link that has just been
  * cut. */
 static void read_hint(exchange *ex, database_resolved *done) {
-        ex->op->on_resolved = done;
+        ex->on_resolved = done;
         catalog_read(ex, ex->database_name.text, READ_NONE, on_hint_read);
 }
 
@@ -288,7 +288,7 @@ static void on_hint_checked(exchange *ex, const failure_answer *refusal, const d
         if (refusal != NULL || (entry != NULL && entry->number == ex->params.database))
                 on_confirmed(ex, refusal, catalog);
         else
-                look_up(ex, false, ex->params.database, ex->op->on_resolved);
+                look_up(ex, false, ex->params.database, ex->on_resolved);
 }
 
 void database_check_hint(exchange *ex, database_resolved *done) {
@@ -297,7 +297,7 @@ void database_check_hint(exchange *ex, database_resolved *done) {
                 return;
         }
         const read_level level = read_level_resolve(read_level_of(ex->params.level), false, ex->gw->node.role);
-        ex->op->on_resolved = done;
+        ex->on_resolved = done;
         catalog_read(ex, ex->database_name.text,
                      may_need_no_leader(ex) ? READ_NONE : level == READ_WEAK ? READ_WEAK : READ_LINEARIZABLE,
                      on_hint_checked);

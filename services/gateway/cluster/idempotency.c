@@ -61,25 +61,25 @@ static uint64_t derive_deadline_us(const exchange *ex) {
 const char *idempotency_begin(exchange *ex) {
         const http_request *request = http_conn_request(ex->conn);
         const uint64_t attempt = number_of(request->attempt), deadline_us = number_of(request->deadline);
-        operation *op = ex->op;
+        request_key *key = &ex->key;
         if (request->attempt.size > 0 && (attempt == 0 || attempt > UINT16_MAX))
                 return "X-Rq-Attempt must be a number from 1 to 65535";
-        op->attempt = (uint16_t) attempt;
+        key->attempt = (uint16_t) attempt;
         if (request->idempotency_key.size == 0)
                 return NULL;
-        op->has_deadline = request->deadline.size > 0;
-        if (op->has_deadline && (deadline_us == 0 || deadline_us > latest_deadline_us(ex->gw)))
+        key->has_deadline = request->deadline.size > 0;
+        if (key->has_deadline && (deadline_us == 0 || deadline_us > latest_deadline_us(ex->gw)))
                 return "X-Rq-Deadline must be a time in microseconds, at most 24 hours after X-Rq-Clock of /readyz";
-        op->key_deadline_us = op->has_deadline ? deadline_us : derive_deadline_us(ex);
-        op->key_use.user = ex->identity != NULL ? ex->identity->owner : access_key_user(ex->gw->access, ex->conn);
+        key->deadline_us = key->has_deadline ? deadline_us : derive_deadline_us(ex);
+        key->use.user = ex->identity != NULL ? ex->identity->owner : access_key_user(ex->gw->access, ex->conn);
         return NULL;
 }
 
 message_key idempotency_key_fields(const exchange *client, rq_bytes key) {
-        const operation *op = client->op;
+        const request_key *given = &client->key;
         const uint32_t keep_s = params_key_seconds(&client->params);
-        return (message_key) { .key = key, .keep_s = keep_s, .use = op->key_use, .deadline_us = op->key_deadline_us,
-                               .ends_at_deadline = op->has_deadline && keep_s == 0 };
+        return (message_key) { .key = key, .keep_s = keep_s, .use = given->use, .deadline_us = given->deadline_us,
+                               .ends_at_deadline = given->has_deadline && keep_s == 0 };
 }
 
 const failure_answer *idempotency_refusal(error_code code) {
@@ -89,7 +89,7 @@ const failure_answer *idempotency_refusal(error_code code) {
 }
 
 bool idempotency_refuse_late(exchange *ex) {
-        if (ex->op->key_deadline_us == 0 || idempotency_clock_us(ex->gw) <= ex->op->key_deadline_us)
+        if (ex->key.deadline_us == 0 || idempotency_clock_us(ex->gw) <= ex->key.deadline_us)
                 return false;
         api_refuse_failed(ex, idempotency_refusal(ERROR_DEADLINE_PASSED));
         return true;
@@ -114,12 +114,12 @@ void idempotency_note_statements(exchange *ex) {
         fingerprint f = {0};
         if (http_conn_request(ex->conn)->idempotency_key.size == 0)
                 return;
-        fingerprint_add(&f, rq_buf_bytes(&ex->op->statements));
-        ex->op->key_use.request = fingerprint_value(&f);
+        fingerprint_add(&f, rq_buf_bytes(&ex->op->request.statements));
+        ex->key.use.request = fingerprint_value(&f);
 }
 
 void idempotency_check_replay(exchange *client, uint64_t first_request) {
-        if (key_use_requests_differ(first_request, client->op->key_use.request))
+        if (key_use_requests_differ(first_request, client->key.use.request))
                 idempotency_warn_reused(client->gw, client->conn);
 }
 

@@ -14,7 +14,7 @@ uint64_t idempotency_published_clock_us(const gateway *gw);
 /* Whether all members enforce deadlines and fences. */
 bool idempotency_has_deadlines(const gateway *gw);
 
-/* Reads the headers of a request that has a key or an attempt into ex->op. Returns the text of a 400, or NULL. */
+/* Reads the headers of a request that has a key or an attempt into ex->key. Returns the text of a 400, or NULL. */
 const char *idempotency_begin(exchange *ex);
 
 /* The fields of a log entry that writes under `key` for this client, without the attempt. */
@@ -43,7 +43,7 @@ void fingerprint_add_field(fingerprint *f, rq_bytes bytes);
 /* 0 if nothing was added, and only then. */
 uint64_t fingerprint_value(const fingerprint *f);
 
-/* Sets ex->op->key_use.request from ex->op->statements, if the request has a key. */
+/* Sets ex->key.use.request from its statements, if the request has a key. */
 void idempotency_note_statements(exchange *ex);
 
 /* The client gets a stored response. Warns if that belongs to a different request. first_request: 0: not known. */

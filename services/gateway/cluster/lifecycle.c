@@ -96,7 +96,7 @@ static void copy_past(exchange *ex) {
         j->copy = (past_copy) { .source = j->source, .as_of_index = j->order.as_of_index, .as_of_us = j->order.as_of_us,
                                 .without_records = true, .demands = PAST_COPY_EXACT, .nothing_done = NOT_FORKED };
         ex->params.database = j->staged;
-        ex->op->size_limit = settings_get(&j->order.settings, DB_SETTING_SIZE_LIMIT);
+        ex->facts.size_limit = settings_get(&j->order.settings, DB_SETTING_SIZE_LIMIT);
         past_copy_start(ex, &j->copy, publish);
 }
 
@@ -137,9 +137,8 @@ static void stage(exchange *ex) {
 static void on_setting_read(exchange *ex, unsigned status, rq_bytes result) {
         json_auto_t *document = status == 200 ? json_loadb((const char *) result.data, result.size, 0, NULL) : NULL;
         const json_t *enforced = json_object_get(document, "enforced");
-        exchange_end_wait(ex);
         if (status != 200) {
-                refuse(ex, status, ex->op->error, result);
+                refuse(ex, status, ex->op->outcome.error, result);
         } else if (!json_is_boolean(enforced)) {
                 refuse(ex, 503, ERROR_UNAVAILABLE, rq_bytes_text(NOT_FORKED ": the source's settings are unreadable"));
         } else {
@@ -150,15 +149,15 @@ static void on_setting_read(exchange *ex, unsigned status, rq_bytes result) {
 
 static void read_setting(exchange *ex) {
         const Rq__ForeignKeys question = RQ__FOREIGN_KEYS__INIT;
-        if (message_put_export(&ex->op->more, RQ__EXPORT__CONTENT_FOREIGN_KEYS, &question.base) < 0) {
+        if (message_put_export(&operation_prepare(ex)->more, RQ__EXPORT__CONTENT_FOREIGN_KEYS, &question.base) < 0) {
                 refuse(ex, 503, ERROR_OVERLOADED, rq_bytes_text(FAILURE_BUSY_TEXT));
                 return;
         }
         exchange_renew_id(ex);
         ex->params.database = job_of(ex)->source;
-        ex->op->kind = EXCHANGE_OWN;
-        ex->op->is_file = true;
-        operation_read_committed(ex->op, READ_LINEARIZABLE);
+        operation_prepare(ex)->kind = EXCHANGE_OWN;
+        operation_prepare(ex)->is_file = true;
+        operation_read_committed(ex, READ_LINEARIZABLE);
         backend_start_call(ex, on_setting_read);
 }
 
@@ -278,7 +277,7 @@ static void on_free(exchange *ex) {
 
 /* The same on every node, and never 0. */
 static uint64_t key_of(const exchange *ex, rq_bytes key) {
-        return key.size > 0 ? rq_keyed_hash(&(rq_hash_key) { .low = ex->op->key_use.user }, key).low | 1 : 0;
+        return key.size > 0 ? rq_keyed_hash(&(rq_hash_key) { .low = ex->key.use.user }, key).low | 1 : 0;
 }
 
 /* An older leader would not refuse a switch that it doesn't know. False: the request was refused. */
@@ -313,7 +312,7 @@ void lifecycle_start(exchange *ex, const lifecycle_order *order, catalog_change_
                 return;
         if (key.size > HTTP_KEY_BYTES_MAX)
                 refuse(ex, 400, ERROR_INVALID_REQUEST, rq_bytes_text(API_KEY_TOO_LONG));
-        else if (key.size > 0 && idempotency_clock_us(ex->gw) > ex->op->key_deadline_us)
+        else if (key.size > 0 && idempotency_clock_us(ex->gw) > ex->key.deadline_us)
                 done(ex, idempotency_refusal(ERROR_DEADLINE_PASSED), NULL);
         else if (order->operation == RQ__CATALOG_CHANGE__OPERATION__FORK)
                 catalog_read(ex, "", READ_LINEARIZABLE, on_catalog_read);

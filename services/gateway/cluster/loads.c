@@ -193,7 +193,7 @@ static void answer_results(load *l, rq_bytes results) {
                 audit_failure(l->client->conn);
         }
         const http_head head = { .status = 200, .content_type = API_JSON, .served_by = true,
-                                 .index = l->client->op->done_index };
+                                 .index = l->client->op->outcome.index };
         http_answer(leave_client(l), &head, results, rq_bytes_of(tail, n));
 }
 
@@ -276,20 +276,21 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
         if (ex == NULL)
                 return RQ_ENOMEM;
         const bool needs_trial = l->too_full[0] == '\0' && !l->aborting && load_limit_needs_trial(&l->limit);
-        if (needs_trial && statement_put(&ex->op->statements, rq_buf_bytes(&l->flying)) < 0) {
+        if (needs_trial && statement_put(&operation_prepare(ex)->statements, rq_buf_bytes(&l->flying)) < 0) {
                 exchange_free(ex);
                 return RQ_ENOMEM;
         }
-        ex->op->trip.was_audited = needs_trial; /* by audit_chunk() */
+        operation_prepare(ex)->is_audited = needs_trial; /* by audit_chunk() */
         ex->params.database = l->database;
         if (!l->aborting && l->client != NULL)
                 exchange_permit_as(ex, l->client);
-        ex->op->send = send_chunk;
+        operation_prepare(ex)->send = send_chunk;
         ex->on_free = on_piece_free;
         set_load(ex, l);
-        ex->op->interactive.id = l->client != NULL ? l->client->op->interactive.id : (rq_uuid) {0}; /* its write lock */
+        if (l->client != NULL) /* for its write lock */
+                operation_prepare(ex)->interactive.id = *operation_transaction(l->client);
         l->sent = ex;
-        ex->op->kind = EXCHANGE_OWN;
+        operation_prepare(ex)->kind = EXCHANGE_OWN;
         (needs_trial ? backend_start_tried : backend_start_write)(ex, done);
         return RQ_OK;
 }
@@ -297,11 +298,11 @@ static rq_err send_piece(load *l, operation_done *done, uint64_t patience_us) {
 /* Only a first result that has arrived whole is a success: the question itself has loaded nothing. */
 static void on_key_answered(exchange *ex, unsigned status, rq_bytes result) {
         load *l = load_of(ex);
-        const bool is_whole = status == 200 && !ex->op->result_cut && result.size > 0;
+        const bool is_whole = status == 200 && !ex->op->outcome.is_cut && result.size > 0;
         const bool is_new = is_whole && result.data[0] == LOAD_BAD,
                    is_known = is_whole && result.data[0] == LOAD_RAN && l->client != NULL &&
                               rq_buf_append(&l->known, result.data + 1, result.size - 1) >= 0;
-        l->first_request = ex->op->done_status.first_request;
+        l->first_request = ex->op->outcome.status.first_request;
         set_load(ex, NULL);
         exchange_free(ex);
         l->sent = NULL;
@@ -317,7 +318,7 @@ static void on_key_answered(exchange *ex, unsigned status, rq_bytes result) {
 /* A retry must not be told that nothing was loaded. So if its key may be known, a load without statements asks for the
  * first result. The store refuses that one, and doesn't keep its key. */
 static void refuse_for_size(load *l) {
-        if (l->key.size == 0 || l->number > 0 || l->client == NULL || l->client->op->attempt == 1) {
+        if (l->key.size == 0 || l->number > 0 || l->client == NULL || l->client->key.attempt == 1) {
                 fail_full(l);
                 return;
         }
@@ -394,11 +395,11 @@ static void tell_without_result(load *l, uint64_t index) {
 
 static void on_sent(exchange *ex, unsigned status, rq_bytes result) {
         load *l = load_of(ex);
-        bool cut = status == 200 && ex->op->result_cut;
-        uint64_t index = ex->op->done_index;
-        const error_code error = status == 200 ? ex->op->done_status.request_error : ex->op->error;
-        l->first_request = ex->op->done_status.first_request;
-        RQ_CLEANUP(rq_buf_done) rq_buf answer = RQ_TAKE(ex->op->result, (rq_buf) {0});
+        bool cut = status == 200 && ex->op->outcome.is_cut;
+        uint64_t index = ex->op->outcome.index;
+        const error_code error = status == 200 ? ex->op->outcome.status.request_error : ex->op->outcome.error;
+        l->first_request = ex->op->outcome.status.first_request;
+        RQ_CLEANUP(rq_buf_done) rq_buf answer = RQ_TAKE(ex->op->outcome.result, (rq_buf) {0});
         char text[FAILURE_TEXT_BYTES];
         (void) snprintf(text, sizeof text, "%.*s", (int) result.size, (const char *) result.data);
         set_load(ex, NULL);
@@ -411,7 +412,7 @@ static void on_sent(exchange *ex, unsigned status, rq_bytes result) {
         }
         l->number++;
         if (l->client != NULL)
-                l->client->op->done_index = index;
+                l->client->op->outcome.index = index;
         if (l->asks && answer.size > 0 && answer.data[0] == LOAD_IS_CHECKED) {
                 ask_later(l);
                 return;
@@ -753,11 +754,11 @@ static load *new_load(exchange *ex, bool is_boot, load_feed feed) {
         rq_uuid group = rq_uuid_random();
         l->client = ex;
         l->database = ex->params.database;
-        l->ignores_read_only = ex->op->ignores_read_only;
+        l->ignores_read_only = ex->op->request.ignores_read_only;
         tally_write(ex);
-        l->limit = (load_limit) { .limit_bytes = ex->op->size_limit, .is_exceeded = ex->op->is_above_limit };
+        l->limit = (load_limit) { .limit_bytes = ex->facts.size_limit, .is_exceeded = ex->facts.is_above_limit };
         l->group = rq_get_u64(group.bytes);
-        l->user = ex->op->key_use.user;
+        l->user = ex->key.use.user;
         const params *p = &ex->params;
         const rq_bytes targets[] = { p->table, p->tables, p->from, p->to, p->branch };
         for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++)

@@ -10,34 +10,24 @@ void operation_drop_documents(operation *op) {
         op->documents = (documents) {0};
 }
 
-void operation_reset(operation *op) {
-        if (op->sent_write.next != NULL)
-                rq_list_remove(&op->sent_write);
-        operation_drop_documents(op);
-        (void) gzip_free(op->gzip);
-        ipc_window_done(&op->window);
-        exchange_trim(&op->statements);
-        exchange_trim(&op->more);
-        exchange_trim(&op->result);
-        memset(op, 0, offsetof(operation, statements));
-}
-
-void operation_destroy(operation *op) {
-        rq_buf_done(&op->statements);
-        rq_buf_done(&op->more);
-        rq_buf_done(&op->result);
-}
-
 void operation_route(exchange *ex, bool writes, bool is_local) {
+        operation_request *request = operation_prepare(ex);
         const bool fresh = ex->params.has_freshness && ex->params.freshness_ns > 0;
-        ex->op->level = read_level_resolve(read_level_of(ex->params.level), fresh, ex->gw->node.role);
-        ex->op->way = writes ? WAY_PROPOSE : is_local || ex->op->level == READ_NONE ? WAY_QUERY : WAY_READ;
+        request->level = read_level_resolve(read_level_of(ex->params.level), fresh, ex->gw->node.role);
+        request->way = writes ? WAY_PROPOSE : is_local || request->level == READ_NONE ? WAY_QUERY : WAY_READ;
 }
 
-void operation_read_committed(operation *op, read_level level) {
-        op->way = WAY_READ;
-        op->level = level;
-        op->needs_committed = true;
+void operation_read_committed(exchange *ex, read_level level) {
+        operation_request *request = operation_prepare(ex);
+        request->way = WAY_READ;
+        request->level = level;
+        request->horizon = HORIZON_COMMITTED;
+}
+
+void operation_expect_file(exchange *ex, const char *content_type) {
+        operation_request *request = operation_prepare(ex);
+        request->is_file = true;
+        request->file_type = content_type;
 }
 
 /* Without snprintf(), which would add several percent to the cost of a small read. */
@@ -54,9 +44,9 @@ const char *operation_write_token(const exchange *ex, uint64_t index, char room[
         return memcpy(p - (sizeof name - 1), name, sizeof name - 1);
 }
 
-bool operation_enter_session(exchange *ex, rq_bytes notes) {
+bool operation_enter_session(exchange *ex, rq_bytes state) {
         session_notes given = {0};
-        if (notes.size > 0 && !session_notes_read(notes, &given))
+        if (state.size > 0 && !session_notes_read(state, &given))
                 return false;
         session_notes_write(&given, ex->op->session);
         return true;

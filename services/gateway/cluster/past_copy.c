@@ -24,7 +24,7 @@ static void on_chunk(exchange *export, rq_bytes chunk, bool is_last) {
         exchange *ex = client_of(export);
         past_copy *copy = copy_of(ex);
         const rq_err r = load_fed(ex, chunk);
-        copy->index = export->op->done_index;
+        copy->index = export->op->outcome.index;
         copy->is_forced = false; /* the load has a part of this export */
         if (is_last)
                 exchange_free(RQ_TAKE(copy->export, NULL));
@@ -41,11 +41,11 @@ static void on_export_failed(exchange *export, unsigned status, rq_bytes why) {
         exchange *ex = client_of(export);
         past_copy *copy = copy_of(ex);
         copy->export = NULL;
-        if (copy->is_forced && copy->demands != 0 && export->op->error == ERROR_GONE) {
+        if (copy->is_forced && copy->demands != 0 && export->op->outcome.error == ERROR_GONE) {
                 copy->demands--;
                 start_export(ex);
         } else {
-                fail(ex, status, export->op->error, why);
+                fail(ex, status, export->op->outcome.error, why);
         }
         exchange_free(export);
 }
@@ -58,17 +58,18 @@ static void start_export(exchange *ex) {
         backup.exact = (copy->demands & PAST_COPY_EXACT) != 0;
         backup.reversible = (copy->demands & PAST_COPY_REVERSIBLE) != 0;
         exchange *export = copy->export = exchange_open_internal(ex->gw, CHUNK_PATIENCE_US);
-        if (export == NULL || message_put_export(&export->op->more, RQ__EXPORT__CONTENT_BACKUP, &backup.base) < 0) {
+        if (export == NULL ||
+            message_put_export(&operation_prepare(export)->more, RQ__EXPORT__CONTENT_BACKUP, &backup.base) < 0) {
                 fail(ex, 503, ERROR_OVERLOADED, rq_bytes_text("out of memory"));
                 return;
         }
         *(exchange **) exchange_own(export) = ex;
         export->params = (params) { .database = copy->source, .has_as_of = true, .as_of_index = copy->as_of_index,
                                     .as_of_us = copy->as_of_us };
-        export->op->kind = EXCHANGE_OWN;
-        export->op->is_file = true;
-        export->op->on_chunk = on_chunk;
-        operation_read_committed(export->op, READ_LINEARIZABLE);
+        operation_prepare(export)->kind = EXCHANGE_OWN;
+        operation_prepare(export)->is_file = true;
+        operation_prepare(export)->on_chunk = on_chunk;
+        operation_read_committed(export, READ_LINEARIZABLE);
         backend_start_call(export, on_export_failed);
 }
 

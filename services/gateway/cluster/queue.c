@@ -194,7 +194,7 @@ static void answer_queued(exchange *ex, uint64_t sequence, write_error error) {
 /* An empty queue accepts a request of any size. */
 static bool share_has_room(const exchange *ex) {
         const quota *share = &ex->gw->quotas[RESOURCE_QUEUED_BYTES];
-        const size_t bytes = ex->op->statements.size;
+        const size_t bytes = ex->op->request.statements.size;
         return quota_allows(share, ex->params.database, bytes < share->limit ? bytes : share->limit);
 }
 
@@ -216,7 +216,8 @@ static void answer_no_leader(exchange *ex) {
 /* Answers a client that has waited too long. Its write is made all the same. */
 static void answer_late(exchange *ex) {
         ex->gw->metrics.http.queued_executions_wait_timeout++;
-        api_refuse(ex, 408, ex->op->statement_count > 0 ? ERROR_OUTCOME_UNKNOWN : ERROR_TIMEOUT, "queue wait timeout");
+        api_refuse(ex, 408, ex->op->request.statement_count > 0 ? ERROR_OUTCOME_UNKNOWN : ERROR_TIMEOUT,
+                   "queue wait timeout");
 }
 
 /* --- waiting ---------------------------------------------------------------- */
@@ -224,7 +225,7 @@ static void answer_late(exchange *ex) {
 static void on_parked_deadline(exchange *ex) {
         if (!ex->params.noleader && !leader_is_known(ex->gw))
                 answer_no_leader(ex);
-        else if (ex->op->is_above_limit)
+        else if (ex->facts.is_above_limit)
                 api_refuse_for_now(ex, ERROR_TIMEOUT, "nothing was done, try again: " TRIAL_UNFINISHED_TEXT);
         else
                 answer_no_room(ex);
@@ -271,7 +272,7 @@ static void tell_waiter(exchange *ex, const queued_write *w, const batch_end *en
                 answer_queued(ex, w->sequence, error);
                 return;
         case BATCH_LOST:
-                backend_on_failed(ex, &(failure) { .outcome = FAILED_COMMITTED, .index = end->index });
+                backend_fail(ex, &(failure) { .outcome = FAILED_COMMITTED, .index = end->index });
                 return;
         case BATCH_REFUSED:
                 api_refuse(ex, end->status, w->in_doubt ? ERROR_OUTCOME_UNKNOWN : end->error, end->why);
@@ -495,20 +496,21 @@ static void on_dropped_checked(exchange *ex, const failure_answer *refusal, cons
 static void on_batch_done(exchange *ex, unsigned status, rq_bytes result) {
         gateway *gw = ex->gw;
         queue_state *q = find(gw, ex->params.database);
-        const bool is_invalid = ex->op->failed_for == FAILED_INVALID;
+        const bool is_invalid = ex->op->outcome.reason == FAILED_INVALID;
         q->batch = NULL;
         if (status == 200)
-                end_writes(q, &(batch_end) { .kind = BATCH_DONE, .answer = result, .index = ex->op->done_index });
-        else if ((ex->op->failed_how == FAILED_COMMITTED || ex->op->failed_how == FAILED_UNKNOWN) && all_have_keys(q))
+                end_writes(q, &(batch_end) { .kind = BATCH_DONE, .answer = result, .index = ex->op->outcome.index });
+        else if ((ex->op->outcome.effect == FAILED_COMMITTED || ex->op->outcome.effect == FAILED_UNKNOWN) &&
+                 all_have_keys(q))
                 try_again_in_doubt(q);
-        else if (ex->op->failed_how == FAILED_COMMITTED)
-                end_writes(q, &(batch_end) { .kind = BATCH_LOST, .index = ex->op->done_index });
-        else if (ex->op->failed_how == FAILED_UNKNOWN)
+        else if (ex->op->outcome.effect == FAILED_COMMITTED)
+                end_writes(q, &(batch_end) { .kind = BATCH_LOST, .index = ex->op->outcome.index });
+        else if (ex->op->outcome.effect == FAILED_UNKNOWN)
                 give_up(q);
-        else if (ex->op->failed_for == FAILED_NO_DATABASE)
+        else if (ex->op->outcome.reason == FAILED_NO_DATABASE)
                 keep_for_undrop(q);
         else if (is_invalid && q->writes.in_flight_count == 1)
-                drop_refused(q, status, ex->op->error, result);
+                drop_refused(q, status, ex->op->outcome.error, result);
         else
                 try_again(q, is_invalid);
         after_batch(q, ex);
@@ -525,10 +527,10 @@ static rq_err fill_batch(const queue_state *q, exchange *ex) {
                 ex->is_unchecked |= w->is_unchecked;
                 if (w->identity != NULL && (r = identity_update_rights(w->identity, w->rights)) < 0)
                         break;
-                r = message_put_group(&ex->op->more, w->statement_count, w->transaction, &key,
+                r = message_put_group(&operation_prepare(ex)->more, w->statement_count, w->transaction, &key,
                                       w->identity != NULL ? rq_buf_bytes(&w->rights->encoded) : (rq_bytes) {0});
                 if (r >= 0)
-                        r = rq_buf_append_bytes(&ex->op->statements, rq_buf_bytes(&w->statements));
+                        r = rq_buf_append_bytes(&operation_prepare(ex)->statements, rq_buf_bytes(&w->statements));
         }
         return r;
 }
@@ -554,7 +556,7 @@ static void send_batch(queue_state *q) {
                 return;
         }
         const rq_err r = fill_batch(q, ex);
-        if (r < 0 || ex->op->more.size == 0) { /* there are only marks: all writes before them have ended */
+        if (r < 0 || ex->op->request.more.size == 0) { /* there are only marks: all writes before them have ended */
                 exchange_free(ex);
                 if (r < 0)
                         try_again(q, false);
@@ -564,7 +566,7 @@ static void send_batch(queue_state *q) {
         }
         q->batch = ex;
         gw->metrics.queue.batches++;
-        ex->op->kind = EXCHANGE_BATCH;
+        operation_prepare(ex)->kind = EXCHANGE_BATCH;
         backend_start_write(ex, on_batch_done);
 }
 
@@ -576,7 +578,7 @@ static void park(queue_state *q, exchange *ex, uint64_t until_us) {
         if (until_us > ex->deadline_us)
                 until_us = ex->deadline_us;
         gw->metrics.queue.parked++;
-        if (ex->op->trip.passed_trial)
+        if (ex->op->passed_trial)
                 rq_list_append(q->parked.next, &ex->waiting); /* first, before the next trial */
         else
                 rq_list_append(&q->parked, &ex->waiting);
@@ -586,14 +588,11 @@ static void park(queue_state *q, exchange *ex, uint64_t until_us) {
 static void on_tried(exchange *ex, const failure *refusal) {
         queue_state *q = find(ex->gw, ex->params.database);
         size_trials_leave(ex);
-        ex->op->is_above_limit = false;
-        ex->op->trip.passed_trial = refusal == NULL;
-        if (refusal == NULL) {
+        ex->facts.is_above_limit = false;
+        if (refusal == NULL)
                 park(q, ex, ex->deadline_us);
-        } else {
-                ex->op->way = WAY_PROPOSE; /* for the words of a write */
-                backend_on_failed(ex, refusal);
-        }
+        else
+                backend_fail(ex, refusal);
         run(q);
 }
 
@@ -602,7 +601,7 @@ static rq_err admit(queue_state *q, exchange *ex) {
         const rq_bytes key = http_conn_request(ex->conn)->idempotency_key;
         RQ_CLEANUP(rq_buf_done) rq_buf own_key = {0};
         queued_write *w;
-        if (ex->op->is_above_limit) {
+        if (ex->facts.is_above_limit) {
                 q->tried_id = ex->id;
                 size_trials_enter(ex, on_tried);
                 return RQ_OK;
@@ -621,15 +620,15 @@ static rq_err admit(queue_state *q, exchange *ex) {
         }
         rq_err r = rq_buf_append_bytes(&own_key, key);
         if (r >= 0)
-                r = write_queue_add(&q->writes, &ex->op->statements, ex->op->statement_count, ex->params.transaction,
-                                    rq_clock_mono_us(), &w);
+                r = write_queue_add(&q->writes, &operation_prepare(ex)->statements, ex->op->request.statement_count,
+                                    ex->params.transaction, rq_clock_mono_us(), &w);
         if (r < 0)
                 return r;
-        if (ex->op->trip.passed_trial) /* the next trial waits for it */
+        if (ex->op->passed_trial) /* the next trial waits for it */
                 write_queue_flush(&q->writes);
         w->key = RQ_TAKE(own_key, (rq_buf) {0});
         w->keep_s = w->key.size > 0 ? params_key_seconds(&ex->params) : 0;
-        w->use = w->key.size > 0 ? ex->op->key_use : (key_use) { .user = backend_file_user(ex) };
+        w->use = w->key.size > 0 ? ex->key.use : (key_use) { .user = backend_file_user(ex) };
         w->is_unchecked = ex->is_unchecked && access_refresh_doubts_off(gw);
         if (ex->identity != NULL) {
                 w->identity = identity_ref(ex->identity);
@@ -638,8 +637,8 @@ static rq_err admit(queue_state *q, exchange *ex) {
                 if (ex->identity->is_audited)
                         audit_statements(ex, rq_buf_bytes(&w->statements), STEP_NONE);
         }
-        gw->metrics.queue.objects_rx += ex->op->statement_count > 0; /* a mark is none */
-        gw->metrics.http.queued_executions_num_stmts_rx += ex->op->statement_count;
+        gw->metrics.queue.objects_rx += ex->op->request.statement_count > 0; /* a mark is none */
+        gw->metrics.http.queued_executions_num_stmts_rx += ex->op->request.statement_count;
         if (!ex->params.wait) {
                 answer_queued(ex, w->sequence, (write_error) {0});
                 return RQ_OK;
@@ -656,10 +655,10 @@ static rq_err admit(queue_state *q, exchange *ex) {
 
 /* A trial must see all earlier writes of the queue. */
 static bool has_room_for(const queue_state *q, const exchange *ex) {
-        if (ex->op->is_above_limit)
+        if (ex->facts.is_above_limit)
                 return write_queue_empty(&q->writes) && !has_trial(q);
-        return ex->op->statement_count == 0 ||
-               (write_queue_has_room(&q->writes, ex->op->statements.size) && share_has_room(ex));
+        return ex->op->request.statement_count == 0 ||
+               (write_queue_has_room(&q->writes, ex->op->request.statements.size) && share_has_room(ex));
 }
 
 static void update_share(queue_state *q) {
@@ -722,12 +721,12 @@ void queue_accept(exchange *ex) {
                 api_refuse_failed(ex, &refusal);
                 return;
         }
-        if (database_is_read_only(ex) && ex->op->statement_count > 0) { /* the store exempts queued writes */
+        if (database_is_read_only(ex) && ex->op->request.statement_count > 0) { /* the store exempts queued writes */
                 api_refuse(ex, 409, ERROR_READ_ONLY, "nothing was done: " READ_ONLY_TEXT);
                 return;
         }
         tally_write(ex);
-        ex->op->is_above_limit = ex->op->is_above_limit && may_grow(rq_buf_bytes(&ex->op->statements));
+        ex->facts.is_above_limit = ex->facts.is_above_limit && may_grow(rq_buf_bytes(&ex->op->request.statements));
         ex->params.transaction |= gw->config->queue_tx;
         queue_state *q = find_or_add(gw, ex->params.database);
         gw->metrics.http.queued_executions++;
@@ -841,7 +840,7 @@ static bool give_up_waiters(gateway *gw, const rq_list *writes, bool in_flight) 
                                    "the outcome is unknown: the node is stopping, the queued write may or may not "
                                    "be carried out");
                 else
-                        backend_on_failed(ex, &stopping);
+                        backend_fail(ex, &stopping);
         }
         return told;
 }
@@ -853,7 +852,7 @@ bool queue_give_up(gateway *gw) {
         for (queue_state *q = NULL; (q = next_queue(gw, q)) != NULL;) {
                 told |= !rq_list_empty(&q->parked);
                 while (!rq_list_empty(&q->parked))
-                        backend_on_failed(RQ_LIST_ENTRY(q->parked.next, exchange, waiting), &stopping);
+                        backend_fail(RQ_LIST_ENTRY(q->parked.next, exchange, waiting), &stopping);
                 told |= give_up_waiters(gw, &q->writes.in_flight, true);
                 told |= give_up_waiters(gw, &q->writes.waiting, false);
         }

@@ -10,7 +10,7 @@ static void look_later(gateway *gw) { rq_timer_set(&gw->restore.timer, LOOK_MS *
 
 static void release(gateway *gw) {
         gw->restore.holds = gw->access_copy.awaits_restore = false;
-        backend_restored(gw);
+        backend_send_waiting(gw);
 }
 
 static void on_catalog(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {

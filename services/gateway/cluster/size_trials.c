@@ -30,7 +30,8 @@ static void refuse(exchange *write, trial_done *done, failure_reason reason) {
         const char *text = reason == FAILED_DATABASE_FULL      ? SIZE_LIMIT_EXCEEDED_TEXT
                            : reason == FAILED_DATABASE_DAMAGED ? "the database is damaged on this node"
                                                                : TRIAL_UNFINISHED_TEXT;
-        exchange_end_wait(write);
+        if (write->state == EX_HELD)
+                exchange_end_wait(write);
         done(write, &(failure) { .outcome = FAILED_REFUSED, .reason = reason, .text = rq_bytes_text(text) });
 }
 
@@ -39,13 +40,15 @@ static const exchange_wait for_trial = { .on_deadline = on_deadline };
 
 static void on_step_done(exchange *step, unsigned status, rq_bytes answer) {
         size_trial *t = *(size_trial **) exchange_own(step);
-        const bool has_passed = status == 200 && step->op->done_status.transaction == TX_PREPARED,
-                   is_transient = status == 503 || status == 504 || step->op->failed_for == FAILED_TIMEOUT,
-                   is_damaged = status != 200 && step->op->failed_for == FAILED_DATABASE_DAMAGED;
+        const operation_outcome *outcome = &step->op->outcome;
+        const bool has_passed = status == 200 && outcome->status.transaction == TX_PREPARED,
+                   is_transient = status == 503 || status == 504 || outcome->reason == FAILED_TIMEOUT,
+                   is_damaged = status != 200 && outcome->reason == FAILED_DATABASE_DAMAGED;
         (void) answer;
         t->step = NULL;
         exchange_free(step);
         if (has_passed) {
+                t->write->op->passed_trial = true;
                 exchange_end_wait(t->write);
                 t->done(t->write, NULL);
         } else if (is_damaged) {
@@ -61,18 +64,19 @@ static void start(size_trial *t) {
         exchange *write = t->write, *step = exchange_open_internal(write->gw, exchange_time_left_us(write));
         t->has_started = true;
         t->step = step;
-        if (step == NULL || backend_put_entry(write, &step->op->more) < 0) {
+        if (step == NULL || backend_put_entry(write, &operation_prepare(step)->more) < 0) {
                 refuse(write, t->done, FAILED_OTHER);
                 return;
         }
         *(size_trial **) exchange_own(step) = t;
         step->params.database = write->params.database;
-        step->params.transaction = write->op->send != NULL; /* a load may run on where its trial has failed */
-        step->op->kind = EXCHANGE_OWN;
+        step->params.transaction = write->op->request.send != NULL; /* a load may run on where its trial has failed */
+        operation_request *request = operation_prepare(step);
+        request->kind = EXCHANGE_OWN;
         /* A node that lags would miss freed pages, and the idempotency record of a write that is being retried. */
-        operation_read_committed(step->op, READ_LINEARIZABLE);
-        step->op->interactive = (message_interactive) { .step = STEP_TRIAL,
-                                                        .step_budget = write->gw->config->write_step_budget };
+        operation_read_committed(step, READ_LINEARIZABLE);
+        request->interactive = (message_interactive) { .step = STEP_TRIAL,
+                                                       .step_budget = write->gw->config->write_step_budget };
         backend_start_call(step, on_step_done);
 }
 

@@ -13,7 +13,7 @@ void size_trials_done(gateway *gw);
 #define TRIAL_UNFINISHED_TEXT                                                                                          \
         "the database is above its size limit, and the check whether this write fits did not finish"
 
-/* refusal: NULL if the write has passed. */
+/* refusal: NULL if the write has passed, which also sets op->passed_trial. */
 typedef void trial_done(exchange *ex, const failure *refusal);
 
 /* Holds the write until the trial of its statements has ended, and then calls done. Without memory, that is at once. */

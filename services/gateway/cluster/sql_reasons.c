@@ -15,7 +15,7 @@ static const char *find_omitted_database(const exchange *ex, rq_bytes message) {
 }
 
 void sql_reason_add(const exchange *ex, error_code first_error, rq_bytes result) {
-        const char *hint = reason_of_result(first_error, result, rq_buf_bytes(&ex->op->statements));
+        const char *hint = reason_of_result(first_error, result, rq_buf_bytes(&ex->op->request.statements));
         if (hint == NULL && first_error == ERROR_SQLITE_ERROR)
                 hint = find_omitted_database(ex, result_outline_of(result).statement.message);
         reason_add(ex->conn, hint);

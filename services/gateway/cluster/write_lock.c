@@ -25,7 +25,7 @@ static const exchange_wait for_lock = { .on_deadline = exchange_go_on },
                            for_queue = { .on_deadline = exchange_go_on };
 
 static uint64_t timeout_us(const write_lock *lock) { return lock->gw->config->turn_us; }
-static const rq_uuid *transaction_of(const exchange *ex) { return &ex->op->interactive.id; }
+static const rq_uuid *transaction_of(const exchange *ex) { return operation_transaction(ex); }
 
 static bool tell_leader(const write_lock *lock, lock_message_type type, const rq_uuid *transaction) {
         return lock_tell_leader(ipc_connector_link(lock->gw->consensus),

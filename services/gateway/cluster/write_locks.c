@@ -62,8 +62,7 @@ bool writes_are_in_progress(const gateway *gw, uint64_t database) {
         const rq_list *all = &gw->locks->sent_writes;
         for (rq_list *at = all->next; at != all; at = at->next) {
                 const exchange *ex = exchange_of_operation(RQ_LIST_ENTRY(at, operation, sent_write));
-                if (ex->state == EX_SENT && ex->op->way == WAY_PROPOSE && !ex->op->has_ended &&
-                    ex->params.database == database)
+                if (ex->params.database == database && ex->state == EX_SENT && operation_phase_of(ex) != OP_STREAMING)
                         return true;
         }
         return false;

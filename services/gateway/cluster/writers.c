@@ -16,14 +16,14 @@ enum {
 static const exchange_wait for_barrier = { .on_deadline = exchange_go_on };
 
 static write_lock *lock_of(const exchange *ex) { return write_locks_find(ex->gw, ex->params.database); }
-static bool holds_lock(const exchange *ex) { return write_lock_is_held_by(lock_of(ex), &ex->op->interactive.id); }
+static bool holds_lock(const exchange *ex) { return write_lock_is_held_by(lock_of(ex), operation_transaction(ex)); }
 
 /* Whatever sends the exchange will see that it is too late. */
 static bool may_not_wait(const exchange *ex) { return rq_clock_mono_us() >= ex->deadline_us || ex->gw->stopping; }
 
-static void send_step(exchange *ex) { backend_start_call(ex, ex->op->done); }
+static void send_step(exchange *ex) { backend_start_call(ex, ex->op->request.done); }
 
-static writer *writer_of(const exchange *ex) { return contention_find(ex->gw, &ex->op->interactive.id); }
+static writer *writer_of(const exchange *ex) { return contention_find(ex->gw, operation_transaction(ex)); }
 
 static queue_member *member_of(const write_lock *lock, const rq_uuid *transaction) {
         return lock != NULL ? commit_queue_find(lock->queue, transaction_hash(transaction)) : NULL;
@@ -39,7 +39,7 @@ static insert_plan plan_of(const exchange *ex) {
         insert_plan plan = {0};
         size_t left = SCANNED_BYTES_MAX;
         rq_bytes sql;
-        for (size_t at = 0; left > 0 && statements_next(rq_buf_bytes(&ex->op->statements), &at, &sql);) {
+        for (size_t at = 0; left > 0 && statements_next(rq_buf_bytes(&ex->op->request.statements), &at, &sql);) {
                 sql.size = sql.size < left ? sql.size : left;
                 left -= sql.size;
                 insert_plan_add(&plan, sql);
@@ -83,7 +83,7 @@ bool writers_take_lock(exchange *ex, void (*again)(exchange *ex)) {
         write_lock *lock = may_not_wait(ex) ? NULL : write_locks_find_or_add(ex->gw, ex->params.database);
         if (lock != NULL && !write_lock_take(lock, ex, again))
                 return false;
-        if (lock != NULL && ex->op->locks_briefly)
+        if (lock != NULL && ex->op->writer.locks_briefly)
                 write_lock_make_brief(lock);
         writer *w = lock != NULL ? writer_of(ex) : NULL;
         if (w != NULL) {
@@ -109,18 +109,19 @@ static void begin_locked(exchange *ex) {
         if (backend_confirms_name(ex) || !writers_take_lock(ex, begin_locked))
                 return;
         const bool is_contended = writes_are_in_progress(ex->gw, ex->params.database);
-        operation_read_committed(ex->op, is_contended ? READ_STRONG : READ_WEAK);
-        ex->op->needs_committed = !is_caught_up(ex, is_contended);
+        operation_read_committed(ex, is_contended ? READ_STRONG : READ_WEAK);
+        if (is_caught_up(ex, is_contended))
+                operation_prepare(ex)->horizon = HORIZON_USUAL;
         send_step(ex);
 }
 
 static void run_locked(exchange *ex) {
-        if (ex->op->locks_briefly && !write_lock_allows_brief(lock_of(ex))) {
-                write_lock_release(lock_of(ex), &ex->op->interactive.id, false);
+        if (ex->op->writer.locks_briefly && !write_lock_allows_brief(lock_of(ex))) {
+                write_lock_release(lock_of(ex), operation_transaction(ex), false);
                 send_step(ex);
         } else if (writers_take_lock(ex, run_locked)) {
                 const bool is_contended = writes_are_in_progress(ex->gw, ex->params.database);
-                ex->op->interactive.lock = STEP_CATCHES_UP;
+                operation_prepare(ex)->interactive.lock = STEP_CATCHES_UP;
                 if (is_caught_up(ex, is_contended))
                         send_step(ex);
                 else
@@ -135,8 +136,8 @@ static bool locks_briefly(const exchange *ex) {
 }
 
 void writers_run_locked(exchange *ex) {
-        ex->op->interactive.lock = STEP_AS_IT_IS;
-        ex->op->locks_briefly = locks_briefly(ex);
+        operation_prepare(ex)->interactive.lock = STEP_AS_IT_IS;
+        ex->op->writer.locks_briefly = locks_briefly(ex);
         ex->params.database_is_hint = false; /* the transaction was found in this database */
         exchange_renew_id(ex);
         run_locked(ex);
@@ -146,7 +147,7 @@ void writers_run_locked(exchange *ex) {
 
 static void run_member(exchange *ex, write_lock *lock, queue_member *m, const insert_plan *plan,
                        writer_resume *again) {
-        message_interactive *step = &ex->op->interactive;
+        message_interactive *step = &operation_prepare(ex)->interactive;
         if (plan->count > 0 && !may_not_wait(ex)) {
                 if (m->state == MEMBER_OPEN && (backend_confirms_name(ex) || write_lock_holds_back(lock, ex, again)))
                         return;
@@ -165,7 +166,7 @@ static void run_member(exchange *ex, write_lock *lock, queue_member *m, const in
 }
 
 static bool has_concurrent_mode(const exchange *ex) {
-        const sql_begin_mode mode = ex->op->begin_mode;
+        const sql_begin_mode mode = ex->op->request.begin_mode;
         return mode == SQL_BEGINS_CONCURRENT ||
                (mode != SQL_BEGINS_EXCLUSIVE &&
                 database_transaction_mode(ex->gw, ex->params.database) == TRANSACTIONS_CONCURRENT);
@@ -187,21 +188,22 @@ static void admit(exchange *ex, const writer *w) {
         ex->gw->metrics.gateway.concurrent_fallbacks += w->falls_back;
         ex->gw->metrics.gateway.concurrent_begun += m != NULL;
         if (m != NULL)
-                m->patience_us = ex->op->writes || w->is_slow ? ex->gw->config->turn_us : write_lock_patience_us(lock);
+                m->patience_us = ex->op->request.writes || w->is_slow ? ex->gw->config->turn_us
+                                                                      : write_lock_patience_us(lock);
 }
 
 /* It starts here again after a wait for a place, and when its database's name has got another number. */
 void writers_begin(exchange *ex) {
-        operation *op = ex->op;
-        op->restart = writers_begin;
-        op->interactive.is_concurrent = has_concurrent_mode(ex);
-        op->interactive.floor_count = 0;
-        if (!ex->may_write && !op->may_write_later) {
+        operation_request *request = operation_prepare(ex);
+        request->restart = writers_begin;
+        request->interactive.is_concurrent = has_concurrent_mode(ex);
+        request->interactive.floor_count = 0;
+        if (!ex->may_write && !request->may_write_later) {
                 send_step(ex);
                 return;
         }
-        op->writes |= database_transaction_mode(ex->gw, ex->params.database) == TRANSACTIONS_IMMEDIATE;
-        queue_member *m = member_of(lock_of(ex), &op->interactive.id);
+        request->writes |= database_transaction_mode(ex->gw, ex->params.database) == TRANSACTIONS_IMMEDIATE;
+        queue_member *m = member_of(lock_of(ex), operation_transaction(ex));
         const bool may_join = m == NULL && may_be_concurrent(ex);
         const insert_plan plan = m != NULL || may_join ? plan_of(ex) : (insert_plan) {0};
         const writer *w = writer_of(ex);
@@ -209,14 +211,14 @@ void writers_begin(exchange *ex) {
                 const bool is_concurrent = may_join && !plan.changes_schema && !ex->gw->locks->pause.is_on;
                 if ((w = contention_begin(ex, is_concurrent)) != NULL && is_concurrent)
                         admit(ex, w);
-                m = member_of(lock_of(ex), &op->interactive.id);
+                m = member_of(lock_of(ex), operation_transaction(ex));
         }
         if (m != NULL && m->state != MEMBER_OVERTAKEN) {
-                if (op->writes && op->level == READ_NONE)
-                        operation_read_committed(op, READ_WEAK);
+                if (request->writes && request->level == READ_NONE)
+                        operation_read_committed(ex, READ_WEAK);
                 run_member(ex, lock_of(ex), m, &plan, writers_begin);
-        } else if (op->writes || (w != NULL && w->falls_back)) {
-                op->locks_briefly = !op->writes && locks_briefly(ex);
+        } else if (request->writes || (w != NULL && w->falls_back)) {
+                ex->op->writer.locks_briefly = !request->writes && locks_briefly(ex);
                 begin_locked(ex);
         } else {
                 send_step(ex);
@@ -224,21 +226,21 @@ void writers_begin(exchange *ex) {
 }
 
 void writers_run(exchange *ex) {
-        operation *op = ex->op;
+        operation_request *request = operation_prepare(ex);
         write_lock *lock = lock_of(ex);
-        queue_member *m = member_of(lock, &op->interactive.id);
-        if (!op->writes && !op->describe)
+        queue_member *m = member_of(lock, operation_transaction(ex));
+        if (!request->writes && !request->describe)
                 contention_note_read(ex);
         if (m == NULL || (m->state != MEMBER_OPEN && m->state != MEMBER_PLACED)) {
-                if (op->writes && ex->may_write && !holds_lock(ex) &&
+                if (request->writes && ex->may_write && !holds_lock(ex) &&
                     (write_lock_allows_brief(lock) || !locks_briefly(ex)))
-                        op->interactive.lock = STEP_OFFERS_LOCK;
+                        request->interactive.lock = STEP_OFFERS_LOCK;
                 send_step(ex);
                 return;
         }
-        const insert_plan plan = op->describe ? (insert_plan) {0} : plan_of(ex);
+        const insert_plan plan = request->describe ? (insert_plan) {0} : plan_of(ex);
         if (plan.changes_schema && m->state == MEMBER_OPEN) {
-                op->locks_briefly = m->patience_us < ex->gw->config->turn_us;
+                ex->op->writer.locks_briefly = m->patience_us < ex->gw->config->turn_us;
                 end_member(lock, m, MEMBER_ABORTED);
                 run_locked(ex);
         } else {
@@ -247,7 +249,7 @@ void writers_run(exchange *ex) {
 }
 
 void writers_note_step(const exchange *ex, const result_status *status) {
-        const message_interactive *step = &ex->op->interactive;
+        const message_interactive *step = &ex->op->request.interactive;
         write_lock *lock = step->floor_count > 0 ? lock_of(ex) : NULL;
         queue_member *m = member_of(lock, &step->id);
         if (m == NULL)
@@ -268,7 +270,7 @@ void writers_note_commit(const exchange *ex) {
 const char *writers_advice(const exchange *ex) { return contention_advice(ex); }
 
 bool writers_was_overtaken(const exchange *ex) {
-        const queue_member *m = member_of(lock_of(ex), &ex->op->interactive.id);
+        const queue_member *m = member_of(lock_of(ex), operation_transaction(ex));
         return m != NULL && m->state == MEMBER_OVERTAKEN;
 }
 
@@ -288,7 +290,7 @@ void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, wri
         if (m != NULL && !(how == WRITER_ROLLED_BACK && is_committing))
                 end_member(lock, m, is_applied ? MEMBER_FINISHED : MEMBER_ABORTED);
         exchange *step = how == WRITER_ROLLED_BACK ? write_lock_waiter_of(lock, transaction) : NULL;
-        const uint64_t step_id = step != NULL && step->op->way != WAY_PROPOSE ? step->id : 0;
+        const uint64_t step_id = step != NULL && !operation_is_write(step) ? step->id : 0;
         if (step_id != 0)
                 exchange_end_wait(step);
         write_lock_release(lock, transaction, is_applied);
@@ -300,9 +302,10 @@ void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, wri
 
 static queue_member *member_of_entry(const exchange *ex, const write_lock *lock) {
         const operation *op = ex->op;
-        if (op->queue_key != 0)
-                return op->queue_database == lock->database ? commit_queue_find(lock->queue, op->queue_key) : NULL;
-        return op->statements.size == 0 ? member_of(lock, &op->interactive.id) : NULL;
+        const uint64_t key = op->writer.queue_key;
+        if (key != 0)
+                return op->writer.queue_database == lock->database ? commit_queue_find(lock->queue, key) : NULL;
+        return op->request.statements.size == 0 ? member_of(lock, operation_transaction(ex)) : NULL;
 }
 
 /* NULL: it inserts nothing, or memory is short. */
@@ -316,21 +319,21 @@ static queue_member *admit_plain(exchange *ex, write_lock *lock) {
                                   : NULL;
         if (m == NULL)
                 return NULL;
-        op->queue_key = key;
-        op->queue_database = lock->database;
+        op->writer.queue_key = key;
+        op->writer.queue_database = lock->database;
         commit_queue_place(lock->queue, m, &plan, now_us);
         return m;
 }
 
 bool writers_hold_back(exchange *ex, void (*again)(exchange *ex)) {
-        const operation *op = ex->op;
-        write_lock *lock = op->of_catalog || op->changes_no_rows ? NULL : lock_of(ex);
+        const operation_request *request = &ex->op->request;
+        write_lock *lock = request->of_catalog || request->changes_no_rows ? NULL : lock_of(ex);
         if (lock == NULL || (lock->queue == NULL && !lock_blocks_writes(lock->state)) || may_not_wait(ex))
                 return false;
         queue_member *m = member_of_entry(ex, lock);
         if (!member_is_queued(m) && write_lock_holds_back(lock, ex, again))
                 return true;
-        if (m == NULL && lock->queue != NULL && op->send == NULL && !holds_lock(ex))
+        if (m == NULL && lock->queue != NULL && request->send == NULL && !holds_lock(ex))
                 m = admit_plain(ex, lock);
         if (!member_is_queued(m))
                 return false;
@@ -343,13 +346,13 @@ bool writers_may_stall(const exchange *ex) {
         const write_lock *lock = lock_of(ex);
         if (lock == NULL)
                 return false;
-        const queue_member *m = ex->op->queue_key != 0 ? member_of_entry(ex, lock) : NULL;
+        const queue_member *m = ex->op->writer.queue_key != 0 ? member_of_entry(ex, lock) : NULL;
         return member_is_queued(m) ? rq_clock_mono_us() >= m->since_us + STALL_US : lock_blocks_writes(lock->state);
 }
 
 void writers_leave_queue(exchange *ex) {
-        write_lock *lock = write_locks_find(ex->gw, ex->op->queue_database);
-        const uint64_t key = RQ_TAKE(ex->op->queue_key, 0);
+        write_lock *lock = write_locks_find(ex->gw, ex->op->writer.queue_database);
+        const uint64_t key = RQ_TAKE(ex->op->writer.queue_key, 0);
         queue_member *m = lock != NULL ? commit_queue_find(lock->queue, key) : NULL;
         if (m != NULL)
                 end_member(lock, m, MEMBER_ABORTED);

@@ -28,9 +28,9 @@
 
 #include "cluster/operation.h"
 
-/* Each of these sends a step of the transaction ex->op->interactive.id, now or later. op->done gets the result. */
-void writers_begin(exchange *ex); /* by op->begin_mode and op->writes */
-void writers_run(exchange *ex);   /* by op->writes */
+/* Each of these sends a step of the exchange's transaction, now or later. The request's `done` gets the result. */
+void writers_begin(exchange *ex); /* by the request's begin_mode and writes */
+void writers_run(exchange *ex);   /* by the request's writes */
 /* The store has refused the step with NEEDS_LOCK. It is sent again, even if the lock can't be had. */
 void writers_run_locked(exchange *ex);
 
@@ -54,7 +54,7 @@ typedef enum writer_end {
 /* Gives up the transaction's lock, its request for it, and its place. */
 void writers_end(gateway *gw, uint64_t database, const rq_uuid *transaction, writer_end how);
 
-/* Takes the lock for ex->op->interactive.id. True: it has the lock, or its time is over. False: `again` is called. */
+/* Takes the lock for its transaction. True: it has the lock, or its time is over. False: `again` is called. */
 bool writers_take_lock(exchange *ex, void (*again)(exchange *ex));
 void writers_prolong_lock(const exchange *ex); /* if it has it: write_lock_prolong() */
 
@@ -66,7 +66,7 @@ bool writers_may_stall(const exchange *ex);
 /* To be called when a write has an outcome, or its exchange ends. */
 void writers_leave_queue(exchange *ex);
 static inline void writers_end_write(exchange *ex) {
-        if (ex->op->queue_key != 0)
+        if (ex->op->writer.queue_key != 0)
                 writers_leave_queue(ex);
 }
 

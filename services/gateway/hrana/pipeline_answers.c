@@ -102,7 +102,7 @@ void pipeline_convert(exchange *ex, converter *convert, void (*done)(void *ex, r
 /* Whether a statement has met damage, and the whole request can go to another node: it has left nothing behind. */
 static bool has_only_met_damage(exchange *ex) {
         const pipeline *p = pipeline_of(ex);
-        if (ex->op->failed_for != FAILED_DATABASE_DAMAGED || p->run.has_written || p->is_of_socket ||
+        if (ex->op->outcome.reason != FAILED_DATABASE_DAMAGED || p->run.has_written || p->is_of_socket ||
             p->run.lock.named != NULL || ex->params.has_branch)
                 return false;
         return p->closed ||
@@ -118,14 +118,14 @@ static void answer(void *arg, rq_err r) {
         http_head head = { .status = 200,
                            .content_type = hrana_content_type(p->in.body.encoding),
                            .served_by = true,
-                           .fields = operation_token(ex, ex->op->done_index, token) };
+                           .fields = operation_token(ex, ex->op->outcome.index, token) };
         if (p->report.sequels != 0 || (p->in.is_empty && ex->identity != NULL)) {
                 (void) snprintf(both, sizeof both, "%s%s", head.fields != NULL ? head.fields : "",
                                 p->report.sequels != 0 ? socket_report_line(p->report, report)
                                                        : ttl_line(ex->identity, ttl));
                 head.fields = both;
         }
-        if (ex->op->failed_for == FAILED_NO_DATABASE && ex->op->done_index == 0) { /* no call has done anything */
+        if (ex->op->outcome.reason == FAILED_NO_DATABASE && ex->op->outcome.index == 0) { /* no call has an effect */
                 hrana_refuse(ex, 404, FAILURE_DROPPED_TEXT, "SQLITE_ERROR", ERROR_NO_DATABASE);
                 return;
         }

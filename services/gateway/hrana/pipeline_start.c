@@ -169,12 +169,12 @@ void pipeline_start(exchange *ex) {
                 hrana_refuse_busy(ex);
                 return;
         }
-        const unsigned attempt = key.size > 0 && p->run.lock.named == NULL ? ex->op->attempt : 0;
+        const unsigned attempt = key.size > 0 && p->run.lock.named == NULL ? ex->key.attempt : 0;
         if (has_key && attempt != 1)
-                ex->op->key_use.request = hrana_input_fingerprint(&p->in);
-        p->memory.use = ex->op->key_use;
+                ex->key.use.request = hrana_input_fingerprint(&p->in);
+        p->memory.use = ex->key.use;
         p->memory.for_0_3 = ex->gw->node.feature_level < SQL_RULES_0_4;
-        p->memory.deadline_us = ex->op->has_deadline && !p->memory.for_0_3 ? ex->op->key_deadline_us : 0;
+        p->memory.deadline_us = ex->key.has_deadline && !p->memory.for_0_3 ? ex->key.deadline_us : 0;
         p->memory.keeps_order = p->run.is_retried = attempt != 0 && !p->memory.for_0_3;
         p->run.memory = has_key ? &p->memory : NULL;
         bool is_open = hrana_streams_take(ex, p->in.body.baton, &p->stream);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "log/log_fields.h"
@@ -15,6 +16,21 @@ enum {
 };
 
 _Static_assert(EXCHANGES_MAX == 1 << SLOT_BITS, "a slot fits its bits");
+
+#define TO(state) (1u << EX_##state)
+
+/* The states that may follow each state. */
+static const unsigned transitions[EX_STATES] = {
+        [EX_FREE]   = TO(ACTIVE),
+        [EX_ACTIVE] = TO(HELD) | TO(SENT) | TO(FREE),
+        [EX_HELD]   = TO(HELD) | TO(ACTIVE) | TO(FREE),
+        [EX_SENT]   = TO(ACTIVE) | TO(FREE),
+};
+
+static void move_to(exchange *ex, exchange_state next) {
+        rq_assert((transitions[ex->state] & 1u << next) != 0);
+        ex->state = next;
+}
 
 void exchange_trim(rq_buf *buf) {
         buf->size = 0;
@@ -48,6 +64,7 @@ static exchange *new_slot(const exchange_pool *pool, uint32_t slot) {
                 return NULL;
         ex->slot = slot;
         ex->op = (operation *) (ex + 1);
+        pool->hooks->init(ex->op);
         rq_list_init(&ex->waiting);
         rq_list_init(&ex->arriving);
         return ex;
@@ -63,6 +80,7 @@ exchange *exchange_open(gateway *gw, http_conn *conn, uint64_t started_ns, uint6
         exchange *ex = pool->slots[slot];
         pool->free_count--;
         gw->metrics.gateway.requests_in_flight = ++pool->used_count;
+        move_to(ex, EX_ACTIVE);
         ex->gw = gw;
         ex->conn = conn;
         ex->started_ns = started_ns;
@@ -104,23 +122,32 @@ static void on_tick(void *arg) {
 }
 
 void exchange_set_deadline(exchange *ex, uint64_t after_us) {
+        rq_assert(ex->state == EX_HELD || ex->state == EX_SENT);
         wheel_set(&ex->gw->exchanges.deadlines, &ex->deadline, rq_clock_mono_us() + after_us);
         set_tick(&ex->gw->exchanges);
 }
 
 void exchange_hold(exchange *ex, const exchange_wait *wait, uint64_t after_us) {
-        ex->state = EX_HELD;
+        move_to(ex, EX_HELD);
         ex->wait = wait;
         if (wait->on_node_state != NULL)
                 rq_list_append(&ex->gw->node_waits, &ex->waiting);
         exchange_set_deadline(ex, after_us);
 }
 
+static void activate(exchange *ex, exchange_state from) {
+        rq_assert(ex->state == from);
+        wheel_cancel(&ex->gw->exchanges.deadlines, &ex->deadline);
+        move_to(ex, EX_ACTIVE);
+}
+
 void exchange_end_wait(exchange *ex) {
         rq_list_remove(&ex->waiting);
-        wheel_cancel(&ex->gw->exchanges.deadlines, &ex->deadline);
-        ex->state = EX_RECEIVING;
+        activate(ex, EX_HELD);
 }
+
+void exchange_enter_sent(exchange *ex) { move_to(ex, EX_SENT); }
+void exchange_leave_sent(exchange *ex) { activate(ex, EX_SENT); }
 
 void exchange_go_on(exchange *ex) {
         exchange_end_wait(ex);
@@ -148,6 +175,7 @@ void exchange_tell_node_state(gateway *gw) {
 }
 
 void exchange_free(exchange *ex) {
+        rq_assert(ex->state != EX_FREE);
         gateway *gw = ex->gw;
         exchange_pool *pool = &gw->exchanges;
 
@@ -170,6 +198,7 @@ void exchange_free(exchange *ex) {
         exchange_trim(&ex->location);
         ex->user.size = 0;
 
+        move_to(ex, EX_FREE);
         *ex = (exchange) { .slot = ex->slot, .uses = ex->uses, .op = ex->op, .body = ex->body,
                            .location = ex->location, .user = ex->user };
         rq_list_init(&ex->waiting);
@@ -207,13 +236,13 @@ void exchange_pool_done(exchange_pool *pool) {
 exchange *exchange_find(const exchange_pool *pool, uint64_t id) {
         uint32_t slot = (uint32_t) (id & (EXCHANGES_MAX - 1));
         exchange *ex = slot < pool->slot_count ? pool->slots[slot] : NULL;
-        return ex != NULL && ex->gw != NULL && ex->id == id ? ex : NULL;
+        return ex != NULL && ex->state != EX_FREE && ex->id == id ? ex : NULL;
 }
 
 exchange *exchange_next(const exchange_pool *pool, uint32_t *cursor) {
         while (*cursor < pool->slot_count) {
                 exchange *ex = pool->slots[(*cursor)++];
-                if (ex != NULL && ex->gw != NULL)
+                if (ex != NULL && ex->state != EX_FREE)
                         return ex;
         }
         return NULL;

@@ -16,6 +16,7 @@
 #include "core/database_path.h"
 #include "core/failure.h"
 #include "core/params.h"
+#include "key_use.h"
 #include "server/http_conn.h"
 #include "state/gateway.h"
 #include "users/permissions.h"
@@ -25,16 +26,33 @@ typedef struct parsing parsing;
 
 enum { EXCHANGE_OWN_BYTES = 64 };
 
+/* The transitions are in exchange.c. */
 typedef enum exchange_state {
-        EX_RECEIVING,   /* the body comes */
-        EX_WAITING,     /* it waits for a link; nothing was sent */
-        EX_SENT,        /* it was sent; nothing has gone to its client yet */
-        EX_STREAMING,   /* a part of the result came */
+        EX_FREE,        /* its slot is unused */
+        EX_ACTIVE,      /* its body arrives, or its owner works on it. It has no time limit of its own */
         EX_HELD,        /* it waits for what exchange.wait says */
+        EX_SENT,        /* consensus or the store has its operation (cluster/operation.h) */
+        EX_STATES,
 } exchange_state;
 
-/* A reason to wait, beside the way of the statements (backend.h), and the events that end the wait. Each file that
- * makes requests wait has one of these for each reason. An event whose function is NULL doesn't end the wait. */
+/* A request's Idempotency-Key, and its X-Rq-Attempt and X-Rq-Deadline (cluster/idempotency.h). */
+typedef struct request_key {
+        key_use use;
+        uint64_t deadline_us;   /* cluster time after which it writes nothing under that key; 0: it has no key */
+        uint16_t attempt;       /* 0: none */
+        bool has_deadline;      /* deadline_us is the client's, not derived from the arrival */
+} request_key;
+
+/* What the catalog says of a request's database, if it was read for this request (cluster/database_names.h). */
+typedef struct database_facts {
+        uint64_t size_limit;    /* 0: none */
+        bool is_above_limit;    /* of a queued write: and it still needs a trial */
+        bool is_read_only;
+        uint64_t lost_name_index, took_name_index; /* as in CatalogEntry */
+} database_facts;
+
+/* A reason to wait, and the events that end the wait. Each file that makes requests wait has one of these for each
+ * reason. An event whose function is NULL doesn't end the wait. */
 typedef struct exchange_wait {
         void (*on_deadline)(exchange *ex);
         /* A frame of this type came under the exchange's id. An error (RQ_EPROTO) closes the link. */
@@ -53,6 +71,8 @@ struct exchange {
         uint32_t slot, uses;
         params params;
         database_name database_name; /* from database_resolve() on. A copy: a call may outlive its client's request */
+        database_facts facts;
+        request_key key;
         rq_permissions may;        /* its client's permissions */
         /* For a user of the catalog (request/permit.h); else NULL. Both are held until the exchange ends. */
         identity *identity;
@@ -80,6 +100,7 @@ struct exchange {
         exchange_state state;
         const exchange_wait *wait; /* for EX_HELD */
         void (*go_on)(exchange *ex); /* for exchange_go_on() */
+        void (*on_resolved)(exchange *ex, const failure_answer *refusal); /* database_names.h, access_refresh.h */
         wheel_entry deadline;      /* of the present state */
         rq_list waiting;           /* a node of the list that belongs to the present wait */
         rq_list arriving;          /* a node of gw->arriving, while the body arrives */
@@ -125,7 +146,7 @@ uint64_t exchange_time_left_us(const exchange *ex);
 
 /* Limits the time in the present state. Replaces an earlier limit. */
 void exchange_set_deadline(exchange *ex, uint64_t after_us);
-/* Makes the exchange wait, for at most so long. */
+/* Makes the exchange wait, for at most so long. Replaces an earlier wait. */
 void exchange_hold(exchange *ex, const exchange_wait *wait, uint64_t after_us);
 void exchange_end_wait(exchange *ex);
 /* Ends the wait, and calls ex->go_on. */
@@ -133,6 +154,10 @@ void exchange_go_on(exchange *ex);
 static inline bool exchange_waits_for(const exchange *ex, const exchange_wait *wait) {
         return ex->state == EX_HELD && ex->wait == wait;
 }
+
+/* For cluster/progress.c. Leaving ends the time limit. */
+void exchange_enter_sent(exchange *ex);
+void exchange_leave_sent(exchange *ex);
 
 /* Calls on_node_state of each waiting exchange once. It may continue to wait, or begin another wait. */
 void exchange_tell_node_state(gateway *gw);
@@ -143,9 +168,10 @@ void exchange_move_all(rq_list *from, rq_list *to);
 /* What the pool needs from the cluster client, which is a higher layer. */
 struct exchange_hooks {
         size_t operation_bytes;
+        void (*init)(operation *op);       /* the slot is new, and zeroed */
         void (*reset)(exchange *ex);       /* the exchange ends: prepares ex->op for the slot's next use */
         void (*destroy)(operation *op);    /* the slot is freed */
-        void (*on_deadline)(exchange *ex); /* in any state but EX_HELD */
+        void (*on_deadline)(exchange *ex); /* in EX_SENT */
 };
 
 enum { EXCHANGES_MAX = 1 << 20 };

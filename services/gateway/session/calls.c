@@ -44,8 +44,7 @@ const char *call_failure_text(const call_result *result, char *text, size_t size
 
 static void finish(exchange *ex, const call_result *result) {
         const caller own = *(caller *) exchange_own(ex);
-        const rq_uuid *transaction = &ex->op->interactive.id;
-        ex->op->has_ended = result->ended; /* or the lock's next holder would wait for it through the log */
+        const rq_uuid *transaction = operation_transaction(ex);
         if (result->ended && result->via_log && result->status == 200)
                 writers_end(ex->gw, ex->params.database, transaction,
                             error_code_is_lost_race(result->fields.request_error) ? WRITER_CONFLICTED
@@ -64,13 +63,13 @@ static void finish(exchange *ex, const call_result *result) {
                 exchange_end_wait(client);
                 client->params.database = ex->params.database;
                 client->params.database_is_hint = false;
-                client->tally.writes |= operation_is_write(ex) || ex->op->writes;
+                client->tally.writes |= operation_is_write(ex) || ex->op->request.writes;
                 if (result->fields.error == ERROR_NO_DATABASE)
-                        client->op->failed_for = FAILED_NO_DATABASE;
+                        client->op->outcome.reason = FAILED_NO_DATABASE;
                 else if (result->fields.error == ERROR_DATABASE_DAMAGED)
-                        client->op->failed_for = FAILED_DATABASE_DAMAGED;
-                if (result->index > client->op->done_index)
-                        client->op->done_index = result->index;
+                        client->op->outcome.reason = FAILED_DATABASE_DAMAGED;
+                if (result->index > client->op->outcome.index)
+                        client->op->outcome.index = result->index;
                 idempotency_check_replay(client, result->fields.first_request);
                 own.done(own.arg, result);
         } else if (own.client_id != 0 && own.kind == CALL_BEGIN && !result->ended) {
@@ -80,12 +79,12 @@ static void finish(exchange *ex, const call_result *result) {
 }
 
 static call_result result_of(const exchange *ex, unsigned status, rq_bytes document) {
-        const operation *op = ex->op;
-        call_result result = { .status = status, .document = document, .fields = op->done_status,
-                               .ended = transaction_has_ended(op->done_status.transaction),
-                               .via_log = op->way == WAY_PROPOSE, .index = op->done_index };
-        if (op->error != ERROR_NONE)
-                result.fields.error = result.fields.request_error = op->error;
+        const operation_outcome *outcome = &ex->op->outcome;
+        call_result result = { .status = status, .document = document, .fields = outcome->status,
+                               .ended = transaction_has_ended(outcome->status.transaction),
+                               .via_log = operation_is_write(ex), .index = outcome->index };
+        if (outcome->error != ERROR_NONE)
+                result.fields.error = result.fields.request_error = outcome->error;
         return result;
 }
 
@@ -101,52 +100,52 @@ static void fail(exchange *ex, unsigned status, error_code error, const char *te
         finish(ex, &result);
 }
 
-/* Proposes what the store has prepared. Those fields are in op->result, and op->more may have the entry's key. */
+/* Proposes what the store has prepared. Those fields are the result, and the request may have the entry's key. */
 static void propose(exchange *ex, operation_done *done) {
-        operation *op = ex->op;
-        const rq_buf key = op->more;
-        op->more = op->result; /* swapped, not copied: the fields may have 64 MiB */
-        op->result = key;
-        if (rq_buf_append_bytes(&op->more, rq_buf_bytes(&key)) < 0) {
+        operation_request *request = operation_prepare(ex);
+        rq_buf *result = &ex->op->outcome.result;
+        const rq_buf key = request->more;
+        request->more = *result; /* swapped, not copied: the fields may have 64 MiB */
+        *result = key;
+        result->size = 0;
+        if (rq_buf_append_bytes(&request->more, rq_buf_bytes(&key)) < 0) {
                 fail(ex, 503, ERROR_OVERLOADED, "out of memory, nothing was done, try again");
                 return;
         }
-        op->done_status = (result_status) {0};
-        op->error = ERROR_NONE;
         ex->params.database_is_hint = false; /* the fields were prepared on this database */
-        op->interactive.step = STEP_NONE; /* the id stays: it holds the write lock */
+        request->interactive.step = STEP_NONE; /* the id stays: it holds the write lock */
         exchange_renew_id(ex);
         backend_start_write(ex, done);
 }
 
 static void on_done(exchange *ex, unsigned status, rq_bytes document) {
-        const operation *op = ex->op;
+        const operation_outcome *outcome = &ex->op->outcome;
         const call_kind kind = kind_of(ex);
-        if (kind == CALL_TEMPORARY && status == 200 && transaction_has_ended(op->done_status.transaction)) {
+        if (kind == CALL_TEMPORARY && status == 200 && transaction_has_ended(outcome->status.transaction)) {
                 propose(ex, on_done); /* its statements write to the database */
                 return;
         }
         char lost[96];
         call_result result = result_of(ex, status, document);
         result.ended |= kind != CALL_REQUEST &&
-                        (op->failed_for == FAILED_NO_TRANSACTION || op->failed_for == FAILED_ENDED ||
-                         op->failed_for == FAILED_NO_DATABASE);
+                        (outcome->reason == FAILED_NO_TRANSACTION || outcome->reason == FAILED_ENDED ||
+                         outcome->reason == FAILED_NO_DATABASE);
         result.unknown = kind == CALL_COMMIT && status == 504;
-        if (status != 200 && op->failed_for == FAILED_DATABASE_DAMAGED && call_is_step(kind)) {
-                call_discard(ex->gw, ex->params.database, &op->interactive.id); /* unless the store has ended it */
+        if (status != 200 && outcome->reason == FAILED_DATABASE_DAMAGED && call_is_step(kind)) {
+                call_discard(ex->gw, ex->params.database, operation_transaction(ex)); /* the store may have ended it */
                 result.ended = true;
         }
-        if (status == 200 && op->result_cut && result.via_log) {
+        if (status == 200 && outcome->is_cut && result.via_log) {
                 (void) snprintf(lost, sizeof lost,
                                 "committed at index %llu, but the result is lost; do not send it again",
                                 (unsigned long long) result.index);
                 set_failure(&result, 500, ERROR_RESULT_LOST, lost);
-        } else if (status == 200 && op->result_cut && call_is_step(kind)) {
-                call_discard(ex->gw, ex->params.database, &op->interactive.id);
+        } else if (status == 200 && outcome->is_cut && call_is_step(kind)) {
+                call_discard(ex->gw, ex->params.database, operation_transaction(ex));
                 set_failure(&result, 413, ERROR_RESULT_TOO_LARGE,
                             "the answer is larger than 64 MiB, and the transaction was rolled back: use LIMIT");
                 result.ended = true;
-        } else if (status == 200 && op->result_cut) {
+        } else if (status == 200 && outcome->is_cut) {
                 set_failure(&result, 413, ERROR_RESULT_TOO_LARGE, "the answer is larger than 64 MiB: use LIMIT");
         }
         finish(ex, &result);
@@ -155,13 +154,13 @@ static void on_done(exchange *ex, unsigned status, rq_bytes document) {
 /* Only the gateway knows these causes of a conflict. They go into the store's message, so that a resent pipeline
  * repeats them. Clients of the HTTP API compare its bodies, so they get the advice only as a header. */
 static void explain_conflict(exchange *ex, call_result *result) {
-        rq_buf *document = &ex->op->result;
+        rq_buf *document = &ex->op->outcome.result;
         const rq_bytes message = result_outline_of(rq_buf_bytes(document)).request.message;
         if (!rq_bytes_equal(message, rq_bytes_text(CLASH_TEXT)))
                 return;
         const bool was_overtaken = writers_was_overtaken(ex);
         result->advice = was_overtaken ? NULL : writers_advice(ex);
-        const char *cause = was_overtaken ? OVERTAKEN_CAUSE : ex->op->typed ? result->advice : NULL;
+        const char *cause = was_overtaken ? OVERTAKEN_CAUSE : ex->op->request.typed ? result->advice : NULL;
         const size_t end = (size_t) (message.data - document->data) + message.size;
         const size_t size = cause != NULL ? 2 + strlen(cause) : 0;
         if (size == 0 || rq_buf_reserve(document, size) < 0)
@@ -174,13 +173,13 @@ static void explain_conflict(exchange *ex, call_result *result) {
 
 /* The transaction's entry has an outcome. Whatever that is, the transaction is over. */
 static void on_committed(exchange *ex, unsigned status, rq_bytes document) {
-        operation *op = ex->op;
+        const operation_outcome *outcome = &ex->op->outcome;
         call_result result = result_of(ex, status, document);
         result.ended = true;
         if (status == 200 && result.fields.error == ERROR_TRANSACTION_CONFLICT)
                 explain_conflict(ex, &result);
-        result.unknown = status == 200 ? op->result_cut
-                                       : op->failed_how == FAILED_UNKNOWN || op->failed_how == FAILED_COMMITTED;
+        result.unknown = status == 200 ? outcome->is_cut
+                                       : outcome->effect == FAILED_UNKNOWN || outcome->effect == FAILED_COMMITTED;
         if (result.fields.error == ERROR_NOT_COMMITTED)
                 set_failure(&result, 404, ERROR_NOT_COMMITTED,
                             "no such transaction: it has ended, and nothing of it was kept");
@@ -200,10 +199,10 @@ static transaction_key key_of(const rq_uuid *transaction) {
 /* The entry's key is that of the call, or the transaction's id. An entry that has nothing but the key asks for the
  * outcome of an earlier commit, and prevents a later one. */
 static void propose_transaction(exchange *ex) {
-        const transaction_key id = key_of(&ex->op->interactive.id);
+        const transaction_key id = key_of(operation_transaction(ex));
         const message_key field = { .key = rq_bytes_of(id.bytes, sizeof id.bytes) };
-        ex->op->session[0] = '\0'; /* the prepared fields have the state */
-        if (ex->op->more.size == 0 && message_put_key(&ex->op->more, &field) < 0)
+        operation_leave_session(ex); /* the prepared fields have the state */
+        if (ex->op->request.more.size == 0 && message_put_key(&operation_prepare(ex)->more, &field) < 0)
                 fail(ex, 503, ERROR_OVERLOADED, "out of memory, nothing was done, try again");
         else
                 propose(ex, on_committed);
@@ -211,7 +210,7 @@ static void propose_transaction(exchange *ex) {
 
 /* The transaction has written nothing, so no entry returns a result. It may have changed a setting. */
 static void on_committed_without_entry(exchange *ex) {
-        const char *state = ex->op->done_status.session;
+        const char *state = ex->op->outcome.status.session;
         char document[32 + SESSION_NOTES_BYTES] = "{\"results\":[{}]";
         if (state[0] != '\0')
                 (void) snprintf(document, sizeof document, "{\"results\":[{}],\"session\":\"%s\"", state);
@@ -220,14 +219,15 @@ static void on_committed_without_entry(exchange *ex) {
 
 /* The store has responded to COMMIT. */
 static void on_prepared(exchange *ex, unsigned status, rq_bytes document) {
-        operation *op = ex->op;
-        if (status != 200 && op->failed_for == FAILED_NO_TRANSACTION && ex->may_write && op->more.size == 0) {
+        const operation_outcome *outcome = &ex->op->outcome;
+        if (status != 200 && outcome->reason == FAILED_NO_TRANSACTION && ex->may_write &&
+            ex->op->request.more.size == 0) {
                 ((caller *) exchange_own(ex))->kind = CALL_RESOLVE; /* the client may be repeating its commit */
-                op->result.size = 0;
+                ex->op->outcome.result.size = 0;
                 propose_transaction(ex);
-        } else if (status != 200 || !transaction_has_ended(op->done_status.transaction) || op->result_cut) {
+        } else if (status != 200 || !transaction_has_ended(outcome->status.transaction) || outcome->is_cut) {
                 on_done(ex, status, document);
-        } else if (op->done_status.transaction != TX_PREPARED) {
+        } else if (outcome->status.transaction != TX_PREPARED) {
                 on_committed_without_entry(ex);
         } else if (!ex->may_write && ex->identity != NULL) {
                 const failure_answer denial = permit_deny(
@@ -246,7 +246,7 @@ static void on_prepared(exchange *ex, unsigned status, rq_bytes document) {
 /* A write is applied before its result arrives, so that must never be refused. */
 static bool can_wait(exchange *ex) {
         const call_kind kind = kind_of(ex);
-        return ex->op->way != WAY_PROPOSE && !ex->op->has_own_sql &&
+        return !operation_is_write(ex) && !ex->op->request.has_own_sql &&
                (kind == CALL_REQUEST || kind == CALL_BEGIN || kind == CALL_RUN);
 }
 
@@ -269,14 +269,14 @@ static void resume_result(exchange *ex, bool is_granted, uint64_t credit) {
         }
         char why[QUOTA_REFUSAL_BYTES];
         call_result result = { .ended = true };
-        call_discard(ex->gw, ex->params.database, &ex->op->interactive.id);
+        call_discard(ex->gw, ex->params.database, operation_transaction(ex));
         set_failure(&result, 503, ERROR_OVERLOADED, response_budget_refusal(ex, why));
         finish(ex, &result);
 }
 
 static bool withholds_credit(exchange *ex, size_t bytes) {
         const exchange *client = exchange_find(&ex->gw->exchanges, ((const caller *) exchange_own(ex))->client_id);
-        if (client == NULL || response_charge(ex, client->op->share, ex->op->result.size) || !can_wait(ex))
+        if (client == NULL || response_charge(ex, client->op->share, ex->op->outcome.result.size) || !can_wait(ex))
                 return false;
         response_wait(client->op->share, ex, bytes, resume_result);
         return true;
@@ -285,12 +285,12 @@ static bool withholds_credit(exchange *ex, size_t bytes) {
 /* --- starting ------------------------------------------------------------------------- */
 
 static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
+        operation_request *request = operation_prepare(ex);
         static const message_step steps[] = {
                 [CALL_REQUEST] = STEP_NONE,  [CALL_TEMPORARY] = STEP_ONCE,    [CALL_BEGIN] = STEP_BEGIN,
                 [CALL_RUN] = STEP_RUN,       [CALL_COMMIT] = STEP_COMMIT,     [CALL_ROLLBACK] = STEP_ROLLBACK,
                 [CALL_RESOLVE] = STEP_NONE,
         };
-        operation *op = ex->op;
         ex->params = client->params;
         ex->params.transaction = c->all_or_nothing;
         if (c->is_plain_read)
@@ -298,34 +298,34 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         exchange_permit_as(ex, client);
         ex->may_read_answers |= c->reads_records;
         ex->may_write &= !c->reads_only;
-        op->kind = EXCHANGE_CALL;
-        op->has_own_sql = c->reads_records;
-        op->typed = c->typed;
-        op->describe = c->describe;
-        op->request_mode = true;
-        op->as_query = client->op->as_query;
-        op->may_write_later = client->op->may_write_later && !c->reads_only;
-        op->in_read_transaction = c->reads_only && client->may_write;
+        request->kind = EXCHANGE_CALL;
+        request->has_own_sql = c->reads_records;
+        request->typed = c->typed;
+        request->describe = c->describe;
+        request->request_mode = true;
+        request->as_query = client->op->request.as_query;
+        request->may_write_later = client->op->request.may_write_later && !c->reads_only;
+        request->in_read_transaction = c->reads_only && client->may_write;
         /* Without statements it is a fence, or asks whether a commit happened: often that of the lock's holder. */
-        op->changes_no_rows = c->is_setting || c->kind == CALL_RESOLVE ||
+        request->changes_no_rows = c->is_setting || c->kind == CALL_RESOLVE ||
                               (c->statements.size == 0 && rq_uuid_is_zero(&c->transaction));
-        op->interactive = (message_interactive) { .step = steps[c->kind], .id = c->transaction,
+        request->interactive = (message_interactive) { .step = steps[c->kind], .id = c->transaction,
                                                   .step_budget = ex->gw->config->write_step_budget };
         /* After its first step a transaction has its snapshot, and needs no log position. */
         operation_route(ex, c->kind == CALL_REQUEST && !c->may_be_read && ex->may_write,
                         c->kind > CALL_BEGIN || c->describe);
         if (c->reads_records)
-                operation_read_committed(op, READ_LINEARIZABLE);
-        op->begin_mode = c->mode;
-        op->writes = c->kind == CALL_BEGIN ? c->writes : !c->may_be_read && ex->may_write;
+                operation_read_committed(ex, READ_LINEARIZABLE);
+        request->begin_mode = c->mode;
+        request->writes = c->kind == CALL_BEGIN ? c->writes : !c->may_be_read && ex->may_write;
         if (c->in_session)
                 (void) operation_enter_session(ex, c->session);
         rq_err r = RQ_OK;
         if (c->statements.size > COPIED_BYTES_MAX && c->buffer != NULL) {
-                rq_buf_done(&op->statements);
-                op->statements = RQ_TAKE(*c->buffer, (rq_buf) {0});
+                rq_buf_done(&request->statements);
+                request->statements = RQ_TAKE(*c->buffer, (rq_buf) {0});
         } else {
-                r = rq_buf_append_bytes(&op->statements, c->statements);
+                r = rq_buf_append_bytes(&request->statements, c->statements);
         }
         if (r < 0 || c->key.size == 0)
                 return r;
@@ -333,23 +333,23 @@ static rq_err prepare(exchange *ex, const exchange *client, const call *c) {
         message_key field = idempotency_key_fields(client, c->key);
         field.before = c->before;
         field.transaction = rq_bytes_of(id.bytes, c->kind == CALL_COMMIT ? sizeof id.bytes : 0);
-        field.attempt = client->op->has_deadline ? client->op->attempt : 0;
+        field.attempt = client->key.has_deadline ? client->key.attempt : 0;
         field.fences = c->fences;
-        return message_put_key(&op->more, &field);
+        return message_put_key(&request->more, &field);
 }
 
 /* The rollback is sent first, so that a step that has been waiting finds its transaction ended. */
 static void send_rollback(exchange *ex) {
         gateway *gw = ex->gw;
         const uint64_t database = ex->params.database;
-        const rq_uuid transaction = ex->op->interactive.id;
+        const rq_uuid transaction = *operation_transaction(ex);
         backend_start_call(ex, on_done);
         writers_end(gw, database, &transaction, WRITER_ROLLED_BACK);
 }
 
 static void send_call(exchange *ex) {
         const call_kind kind = kind_of(ex);
-        ex->op->done = on_done; /* call_of() finds it by this: its client may leave while it waits */
+        operation_prepare(ex)->done = on_done; /* call_of() finds it by this: its client may leave while it waits */
         if (kind == CALL_COMMIT)
                 writers_note_commit(ex);
         if (kind == CALL_BEGIN)
@@ -373,12 +373,12 @@ static void resume_start(exchange *ex, bool is_granted, uint64_t credit) {
 /* Many small results can make a large response, too. */
 static void send_within_budget(exchange *ex, response_share *share, rq_bytes statements) {
         static const exchange_wait for_budget = { .on_deadline = refuse_for_budget };
-        ex->op->withholds_credit = withholds_credit;
+        operation_prepare(ex)->withholds_credit = withholds_credit;
         if (!response_charge(ex, share, 0) && can_wait(ex)) {
-                ex->op->done = on_done; /* for call_of() */
+                operation_prepare(ex)->done = on_done; /* for call_of() */
                 exchange_hold(ex, &for_budget, exchange_time_left_us(ex));
                 response_wait(share, ex, 0, resume_start);
-        } else if (response_budget_is_overdrawn(ex) && !can_wait(ex) && !ex->op->has_own_sql &&
+        } else if (response_budget_is_overdrawn(ex) && !can_wait(ex) && !ex->op->request.has_own_sql &&
                    (sql_mentions(statements, "RETURNING") || sql_mentions(statements, "SELECT"))) {
                 refuse_for_budget(ex);
         } else {
@@ -412,7 +412,8 @@ void session_call_start(exchange *client, const call *c, call_done *done, void *
 
 exchange *call_of(const exchange *client) {
         exchange *ex = client->op->call;
-        const bool is_its_call = ex != NULL && ex->op->kind == EXCHANGE_CALL && ex->op->done == on_done &&
+        const bool is_its_call = ex != NULL && ex->op->request.kind == EXCHANGE_CALL &&
+                                 ex->op->request.done == on_done &&
                                  ((const caller *) exchange_own(ex))->client_id == client->id;
         return is_its_call ? ex : NULL;
 }
@@ -422,9 +423,9 @@ bool session_call_cancel(const exchange *client, bool steps) {
         if (ex == NULL)
                 return false;
         const call_kind kind = kind_of(ex);
-        const rq_uuid transaction = ex->op->interactive.id;
+        const rq_uuid transaction = *operation_transaction(ex);
         const uint64_t database = ex->params.database;
-        if (call_is_step(kind) ? !steps || kind > CALL_RUN : ex->op->way == WAY_PROPOSE)
+        if (call_is_step(kind) ? !steps || kind > CALL_RUN : operation_is_write(ex))
                 return false;
         backend_on_gone(ex);
         if (call_is_step(kind))
@@ -438,7 +439,7 @@ bool call_end(const exchange *client, const failure_answer *why) {
         if (ex == NULL)
                 return false;
         const call_kind kind = kind_of(ex);
-        const rq_uuid transaction = ex->op->interactive.id;
+        const rq_uuid transaction = *operation_transaction(ex);
         const uint64_t database = ex->params.database;
         if (kind == CALL_ROLLBACK || !backend_end(ex, why))
                 return false;
@@ -455,9 +456,10 @@ void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
                 return;
         }
         ex->params.database = database;
-        ex->op->kind = EXCHANGE_OWN;
-        ex->op->way = WAY_QUERY;
-        ex->op->interactive = (message_interactive) { .step = STEP_ROLLBACK, .id = *transaction };
+        operation_request *request = operation_prepare(ex);
+        request->kind = EXCHANGE_OWN;
+        request->way = WAY_QUERY;
+        request->interactive = (message_interactive) { .step = STEP_ROLLBACK, .id = *transaction };
         *(caller *) exchange_own(ex) = (caller) { .kind = CALL_ROLLBACK };
         send_rollback(ex);
 }

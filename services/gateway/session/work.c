@@ -361,7 +361,7 @@ static void start_call(session_work *w, call_kind kind, call *c) {
         if (kind == CALL_REQUEST && session_has_temporary(rq_bytes_text(w->session->state))) {
                 c->kind = CALL_TEMPORARY;
         } else if (kind == CALL_REQUEST && !c->describe && !c->reads_only && !w->no_memory &&
-                   !w->client->op->as_query && is_remembered(w)) {
+                   !w->client->op->request.as_query && is_remembered(w)) {
                 if (w->statements.size > SCANNING_LOOP_BYTES_MAX &&
                     session_scan(w, &(scanning) { .input = &w->statements, .state = c, .state_bytes = sizeof *c,
                                                   .scan = scan_for_temporary, .done = on_temporary_known, .arg = w }))

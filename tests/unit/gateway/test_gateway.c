@@ -587,23 +587,51 @@ static void a_write_whose_result_is_cut_is_answered(void **state) {
         harness_wait_linked(h);
 }
 
-/* A strong read behind the break overtakes the rest of a long answer. The part that is here proves that the write is
- * done. */
-static void a_write_whose_result_comes_late_is_answered(void **state) {
+/* Sends a write, gets a part of its result, and waits for the link to consensus that replaces a broken one. */
+static client *begin_late_write(void) {
         const uint64_t states = fake_now().states_sent;
         client *c = client_new(h);
-        (void) state;
         client_request(c, "POST", "/v2/pipeline", "",
                        "{\"requests\":[{\"type\":\"execute\",\"stmt\":{\"sql\":\"INSERT late\"}}]}");
         WAIT_UNTIL(fake_now().states_sent > states); /* on the new link */
         harness_wait(h, job_state_is_here);
         harness_wait_linked(h);
+        return c;
+}
+
+static void finish_late_write(client *c) {
         expect_part(h, "GET", "/db/query?level=strong&q=SELECT%201", NULL, 200, "[[1]]"); /* behind it comes the rest */
         reply r = client_reply(c);
         assert_int_equal(r.status, 200);
         assert_non_null(strstr(reply_text(&r), "[{\"type\":\"integer\",\"value\":\"2\"}]"));
         reply_done(&r);
         client_free(c);
+}
+
+/* A strong read behind the break overtakes the rest of a long answer. The part that is here proves that the write is
+ * done. */
+static void a_write_whose_result_comes_late_is_answered(void **state) {
+        (void) state;
+        finish_late_write(begin_late_write());
+}
+
+static void job_stop_consensus(harness *t, const void *arg) {
+        (void) arg;
+        fake_failed(t->fake.consensus_link, 0, FAILED_REFUSED, FAILED_STOPPING, "");
+}
+
+/* The second process has taken no frame, which says nothing about a write that the first one has committed. */
+static void a_partly_answered_write_is_not_sent_again_when_consensus_stops(void **state) {
+        const uint64_t proposes = fake_now().proposes;
+        client *c = begin_late_write();
+        const uint64_t states = fake_now().states_sent;
+        (void) state;
+        harness_do(h, job_stop_consensus, NULL);
+        WAIT_UNTIL(fake_now().states_sent > states);
+        harness_wait(h, job_state_is_here);
+        harness_wait_linked(h);
+        finish_late_write(c);
+        assert_int_equal(fake_now().proposes, proposes + 1);
 }
 
 /* It may be what kills the service. */
@@ -1050,6 +1078,7 @@ int main(void) {
                 cmocka_unit_test(a_collected_answer_begins_anew),
                 cmocka_unit_test(a_write_whose_result_is_cut_is_answered),
                 cmocka_unit_test(a_write_whose_result_comes_late_is_answered),
+                cmocka_unit_test(a_partly_answered_write_is_not_sent_again_when_consensus_stops),
                 cmocka_unit_test(a_read_that_breaks_links_is_not_sent_for_ever),
                 cmocka_unit_test(private_writes_are_never_sent_again),
                 cmocka_unit_test(writes_are_never_sent_again),
