@@ -2,7 +2,7 @@
  * status and rqctl iterate it.
  *
  * A new switch belongs in the catalog. It needs a row in the table, its route in proto/http_routes.h, and its
- * option and command in rqctl. No I/O. Any thread may call. */
+ * option and command in rqctl's commands.toml. No I/O. Any thread may call. */
 #ifndef RQ_DATABASE_SETTINGS_H
 #define RQ_DATABASE_SETTINGS_H
 

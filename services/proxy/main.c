@@ -23,7 +23,7 @@ static bool configure(int argc, char **argv, int *ret_exit_code) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         rq_log_open(NAME, RQ_LOG_PLAIN, LOG_INFO);
         rq_err r = proxy_config_load(argc, argv, &config, &problem);
-        if (r >= 0 && config.action == CONFIG_CHECK)
+        if (r >= 0 && config.action == CONFIG_CHECK_CONFIG)
                 r = proxy_service_check(&config, &problem);
         if (r < 0)
                 *ret_exit_code = rq_service_cannot_start(r, &problem) == RQ_ECONFIG ? RQ_EXIT_CONFIG : RQ_EXIT_FAILURE;

@@ -2,30 +2,18 @@
 
 #include <ctype.h>
 
-#include "backups/tasks.h"
 #include "base/assert.h"
 #include "client/options/connection.h"
 #include "client/show/text.h"
-#include "databases/tasks.h"
-#include "history/tasks.h"
-#include "host/tasks.h"
 #include "options.h"
-#include "setup/tasks.h"
+#include "task/tasks.h"
 
-/* Whether a later row has an option of the same name. The general help lists only the last one. */
-static bool is_repeated(size_t row) {
-        const size_t size = strcspn(option_table[row].name, " ");
-        for (size_t i = row + 1; i < option_count; i++)
-                if (strcspn(option_table[i].name, " ") == size &&
-                    strncmp(option_table[i].name, option_table[row].name, size) == 0)
+/* Whether a later row has the same option. The general help lists only the last one. */
+static bool is_repeated(const option_row *row) {
+        for (const option_row *later = row + 1; later->name != NULL; later++)
+                if (later->id == row->id)
                         return true;
         return false;
-}
-
-static void print_option(const char *name, const char *help) {
-        char indented[64];
-        (void) snprintf(indented, sizeof indented, "      %s", name);
-        text_put_entry(stdout, indented, help);
 }
 
 static void print_heading(const char *text) {
@@ -36,12 +24,19 @@ static void print_heading(const char *text) {
         (void) printf("%s:\n", text);
 }
 
-static void print_general_options(bool has_json, bool asks) {
-        if (has_json)
-                text_put_entry(stdout, "  -j, --json", "print results, and errors on stderr, as JSON");
-        if (asks)
-                print_option("--yes", "do not ask for confirmation");
-        text_put_entry(stdout, "  -h, --help", "print this help");
+static bool is_useful_for(const option_row *row, const control_task *task) {
+        switch (row->id) {
+        case OPTION_JSON: return task->no_json == NULL;
+        case OPTION_YES: return task->asks;
+        default: return row->id != OPTION_VERSION;
+        }
+}
+
+/* task: NULL for the general help. */
+static void print_general_options(const control_task *task) {
+        for (const option_row *row = option_table; row->name != NULL; row++)
+                if (row->tasks == NULL && (task == NULL || is_useful_for(row, task)))
+                        option_print_help(row);
 }
 
 void help_print(void) {
@@ -56,18 +51,17 @@ void help_print(void) {
                         text_put_entry(stdout, call, c->help);
         }
         (void) puts("\nGeneral options:");
-        print_general_options(true, true);
-        text_put_entry(stdout, "  -v, --version", "print the version");
+        print_general_options(NULL);
         (void) puts("\nConnection options:");
         connection_print_help();
         char heading[OPTION_TEXT_BYTES], last_heading[OPTION_TEXT_BYTES] = "";
-        for (size_t i = 0; i < option_count; i++) {
-                if (is_repeated(i))
+        for (const option_row *row = option_table; row->name != NULL; row++) {
+                if (row->tasks == NULL || is_repeated(row))
                         continue;
-                if (strcmp(option_list_tasks("Options for", i, heading), last_heading) != 0)
+                if (strcmp(option_list_tasks("Options for", row, heading), last_heading) != 0)
                         print_heading(heading);
                 memcpy(last_heading, heading, sizeof heading);
-                print_option(option_table[i].name, option_table[i].help);
+                option_print_help(row);
         }
         (void) puts("\n$RQLITE_HOST (http://HOST:PORT) applies if none of -H, -p and -s is given.\n\n"
                     "Exit status: 0 success, 1 a failure or a problem in the cluster, 2 wrong usage.");
@@ -78,14 +72,11 @@ void help_print_task(const control_task *task) {
         const char *help = task->help != NULL ? task->help : task[-1].help; /* an older name follows its task */
         (void) printf("Usage: rqctl [options] %s %s\n\n%c%s.\n\nOptions:\n", task->name, task->arguments,
                       toupper((unsigned char) help[0]), help + 1);
-        for (size_t i = 0; i < option_count; i++)
-                if (option_applies_to(i, task))
-                        print_option(option_table[i].name, option_table[i].help);
-        if (task_takes_database(task))
-                print_option("--database NAME", "use this database");
-        print_general_options(task->no_json == NULL,
-                              task->question != NULL || task->run == control_undo || task->run == control_recover ||
-                                      task->run == control_foreign_keys_on || task->run == control_install ||
-                                      task->run == control_database_restore || task->run == control_backups_restore);
+        for (const option_row *row = option_table; row->name != NULL; row++)
+                if (option_applies_to(row, task))
+                        option_print_help(row);
+        if (task->takes_database)
+                text_put_entry(stdout, "      --database NAME", "use this database");
+        print_general_options(task);
         (void) puts("\nrqctl --help lists the connection options. See also man rqctl.");
 }

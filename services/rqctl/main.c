@@ -104,7 +104,7 @@ static int run_task(control *c, const control_task *task, int count, char **word
         rq_assert(count >= 1 && words[count] == NULL);
         if (!check_usage(c, task, words[1]))
                 return EXIT_OPTIONS;
-        if (c->s.http.database.name[0] != '\0' && (c->all || !task_takes_database(task)))
+        if (c->s.http.database.name[0] != '\0' && (c->all || !task->takes_database))
                 c->s.http.database = (database_choice) {0};
         if (!open_client(&c->s))
                 return EXIT_FAILURE;

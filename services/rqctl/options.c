@@ -9,172 +9,24 @@
 #include "client/options/connection.h"
 #include "databases/tasks.h"
 
-/* A task refuses the options of other tasks, from FIRST_CHECKED on. Released versions ignore the earlier ones. */
-enum { YES = 256, WATCH, POD, DIR_FLAG, CONNECTIONS, SECONDS, RATE, BATCH, READS, LEVEL, SKEWED, PLOT, FROM, TO, TABLE,
-       ONCE, REPLACE,
-       FIRST_CHECKED, STRICT = FIRST_CHECKED, ALL, LIST, CLUSTER, DATABASES, JOBS, STATUS, DRY_RUN, BASELINE, SORT,
-       FORCE, WITH_OWNER, AS_OF, TO_TIME, TO_INDEX, OBJECT, LATEST, EXTENSIONS, ID, ROLE, CLAIMS, EXPIRES, COMMENT,
-       OWNER, SECURE, SSH, WAIT, NO_PASSWORD, ACCESS, CONVENTION, PLACEHOLDER, OUT_OF_ORDER, SKIP, ALLOW, REPLICA,
-       INTERVAL, HEARTBEAT, NAME, WITH_ACCESS, BEFORE_MIGRATION, BACKUP, PROGRAM, UPGRADE, LEADER, KILL, SAVE_TOKEN,
-       AS,
-       SETTING /* plus a setting_id */ };
-
 #define SECOND_US UINT64_C(1000000)
 
-#define BACKUPS_READERS "backups", "backups verify", "backups restore"
-
-const task_option option_table[] = {
-        { { "status" }, "--watch", "refresh every two seconds" },
-        { { "init" }, "--secure", "also create an administrator, a client profile, and users for nodes and proxies" },
-        { { "init" }, "--backup DESTINATION",
-          "back up continuously to a directory, s3://BUCKET/PREFIX or gs://BUCKET/PREFIX, or as a backup.json says" },
-        { { "init", "install", "start", "stop", "node add", "certificates renew", "backups now", BACKUPS_READERS },
-          "--dir DIR", "directory of the cluster's files (default: cluster)" },
-        { { "install", "start", "stop", "certificates renew", "backups now", BACKUPS_READERS },
-          "--ssh COMMAND", "how to log in, such as 'ssh -l ubuntu' (default: ssh)" },
-        { { "migrate", "install", "start", "stop", "certificates renew", "backups verify", "backups restore" },
-          "--wait TIME", "how long to wait for the nodes (default: 2m; 30s for migrate)" },
-        { { "install" }, "--replace", "move aside the data of any other node on those machines" },
-        { { "install" }, "--upgrade", "upgrade the machines that have no package, one node at a time" },
-        { { "install", "start" }, "--program FILE", "the one-file rqd for the machines (default: this program)" },
-        { { "stop" }, "--leader", "stop the node that is the leader" },
-        { { "stop" }, "--kill", "use SIGKILL, to try a failure" },
-        { { "node add" }, "--replica", "a read replica; without =ADDRESS, it listens only on localhost" },
-        { { "node drain" }, "--pod", "for a stopping pod: also remove its node if Kubernetes is scaling down" },
-        { { "database create", "database fork" }, "--size-limit SIZE", "refuse writes above this size, such as 2GiB" },
-        { { "database create", "database fork" }, "--transactions MODE", TRANSACTION_MODE_CHOICES },
-        { { "database create", "database fork" }, "--concurrent", "the same as --transactions concurrent" },
-        { { "database create", "migrate" }, "--no-foreign-keys", "do not enforce foreign keys" },
-        { { "database create" }, "--owner USER", "also create a user confined to it, and print a token" },
-        { { "database create", "token create" }, "--save-token FILE", "write the token to a new private file instead" },
-        { { "database create", "token create" }, "--expires TIME", "the token's expiry: 30d, 12h, a date, or never" },
-        { { "token create" }, "--comment TEXT", "what the token is for" },
-        { { "user create", "jwt-key add" }, "--role ROLE,...", "the user's roles, or the key's one role" },
-        { { "user create", "user password" }, "--no-password", "the user logs in only with tokens" },
-        { { "jwt-key add" }, "--claims NAME,...", "other claims that its JWTs may have" },
-        { { "database undrop", "database purge" }, "--id ID", "only the dropped database with this id" },
-        { { "migrate", "database urls", "database usage", "database restore", "history" }, "--databases PATTERN",
-          "all databases that match, such as 'shop-*'" },
-        { { "migrate" }, "--status", "only show each database's version" },
-        { { "migrate", "undo", "database restore" }, "--dry-run", "show the result, and change nothing" },
-        { { "migrate" }, "--baseline VERSION", "adopt existing databases: only record the files up to this one" },
-        { { "migrate" }, "--convention TOOL", "read the directory as this tool does, such as prisma, or plain" },
-        { { "migrate" }, "--placeholder NAME=VALUE", "the value of ${NAME} in the files of Flyway or goose" },
-        { { "migrate" }, "--out-of-order", "also run files that sort before an applied one" },
-        { { "migrate" }, "--skip FILE", "record this file without running it" },
-        { { "migrate" }, "--allow FILE", "run this file despite a refusal that suggests this option" },
-        { { "migrate", "database restore", "history" }, "--jobs N", "databases at a time (default: 8)" },
-        { { "database usage" }, "--sort COLUMN", "size, reads, writes, time, refusals or errors; largest first" },
-        { { "database drop" }, "--with-owner", "also remove the users and roles that exist only for it, permanently" },
-        { { "database restore" }, "--before-migration VERSION", "the state just before that migration was applied" },
-        { { "database restore", "migrate", "undo" }, "--force",
-          "accept an inexact restore or a loss of values, or extend a baseline" },
-        { { "backup", "dump", "database fork", "database restore" }, "--as-of TIME",
-          "use a past state: a request, 16:05, or -10m" },
-        { { "backup", "load", "restore" }, "--all", "all databases and their settings, as one tar archive" },
-        { { "backup", "load" }, "--with-access", "one database with its settings and own users, as a tar archive" },
-        { { "load" }, "--replace", "with --with-access: overwrite an existing database that has no grants" },
-        { { "load" }, "--access MODE", "with --all: replace the cluster's users with the archive's, or skip those" },
-        { { "restore" }, "--to FILE", "write a new SQLite file instead of a data directory" },
-        { { "restore" }, "--replace", "replace the node in DATA_DIR, and keep the old one" },
-        { { "restore" }, "--list", "show the clusters that have backups there" },
-        { { "restore", BACKUPS_READERS }, "--from CONFIG", "the configuration file of -auto-backup or -auto-restore" },
-        { { "restore", BACKUPS_READERS }, "--cluster ID", "use this cluster's backups; a prefix is enough" },
-        { { "restore", "backups verify", "backups restore" }, "--object NAME", "the full backup with this name" },
-        { { "restore", "backups restore" }, "--latest", "the newest state (default)" },
-        { { "restore", "backups restore" }, "--to-time TIME", "a point in time: 16:05, -10m, or 2026-01-31T12:00:00Z" },
-        { { "restore", "backups restore" }, "--to-index N", "the state after this log entry" },
-        { { "restore", "backups restore" }, "--extensions-path PATHS", "the cluster's SQLite extensions" },
-        { { "backups restore" }, "--as NEW", "create this database, and leave the original unchanged" },
-        { { "history", "undo" }, "--from TIME", "range start: a request, 16:05, or -5h (default in history: -1h)" },
-        { { "history", "undo" }, "--to TIME", "end of the range (default: now, or its start if that is a NUMBER)" },
-        { { "undo", "grant", "revoke" }, "--table TABLE,...", "only these tables" },
-        { { "undo" }, "--strict", "revert everything or nothing" },
-        { { "mirror" }, "--once", "exit when the file is up to date" },
-        { { "mirror" }, "--replace", "overwrite a file that is not a mirror of this cluster" },
-        { { "mirror" }, "--interval TIME", "least time between updates; more saves traffic (default: 10ms)" },
-        { { "mirror" }, "--heartbeat TIME", "time between requests while nothing changes, 1s to 1h (default: 55s)" },
-        { { "mirror" }, "--name NAME", "how the nodes list this mirror (default: host and file)" },
-        { { "bench" }, "--connections N", "concurrent requests (default: 16)" },
-        { { "bench" }, "--seconds N", "duration of each workload (default: 10)" },
-        { { "bench" }, "--rate N", "requests per second (default: unlimited)" },
-        { { "bench" }, "--batch N", "rows per write (default: 1)" },
-        { { "bench" }, "--reads N", "percentage of reads in mixed (default: 90)" },
-        { { "bench" }, "--level LEVEL", "read consistency level (default: weak)" },
-        { { "bench" }, "--skewed", "concentrate reads on a few rows" },
-        { { "bench" }, "--plot FILE", "write the latency distribution as SVG" },
-};
-
-const size_t option_count = sizeof option_table / sizeof option_table[0];
-
-bool option_applies_to(size_t row, const control_task *task) {
-        rq_assert(row < option_count);
-        const char *const *tasks = option_table[row].tasks;
-        for (size_t i = 0; i < OPTION_TASKS_MAX && tasks[i] != NULL; i++)
-                if (strcmp(task->name, tasks[i]) == 0)
+bool option_applies_to(const option_row *row, const control_task *task) {
+        for (const char *const *name = row->tasks; name != NULL && *name != NULL; name++)
+                if (strcmp(task->name, *name) == 0)
                         return true;
         return false;
 }
 
-const char *option_list_tasks(const char *prefix, size_t row, char text[static OPTION_TEXT_BYTES]) {
-        rq_assert(row < option_count);
-        const char *const *tasks = option_table[row].tasks;
+const char *option_list_tasks(const char *prefix, const option_row *row, char text[static OPTION_TEXT_BYTES]) {
+        const char *const *tasks = row->tasks;
+        rq_assert(tasks != NULL);
         (void) snprintf(text, OPTION_TEXT_BYTES, "%s %s", prefix, tasks[0]);
-        for (size_t i = 1; i < OPTION_TASKS_MAX && tasks[i] != NULL; i++)
+        for (size_t i = 1; tasks[i] != NULL; i++)
                 (void) snprintf(text + strlen(text), OPTION_TEXT_BYTES - strlen(text), "%s%s",
-                                i + 1 < OPTION_TASKS_MAX && tasks[i + 1] != NULL ? ", " : " and ", tasks[i]);
+                                tasks[i + 1] != NULL ? ", " : " and ", tasks[i]);
         return text;
 }
-
-static const struct option flags[] = {
-        { "json", no_argument, NULL, 'j' },      { "watch", no_argument, NULL, WATCH },
-        { "yes", no_argument, NULL, YES },       { "dir", required_argument, NULL, DIR_FLAG },
-        { "pod", no_argument, NULL, POD },       { "all", no_argument, NULL, ALL },
-        { "from", required_argument, NULL, FROM },
-        { "to", required_argument, NULL, TO },   { "strict", no_argument, NULL, STRICT },
-        { "table", required_argument, NULL, TABLE }, { "as-of", required_argument, NULL, AS_OF },
-        { "once", no_argument, NULL, ONCE },     { "replace", no_argument, NULL, REPLACE },
-        { "interval", required_argument, NULL, INTERVAL }, { "heartbeat", required_argument, NULL, HEARTBEAT },
-        { "name", required_argument, NULL, NAME },
-        { "before-migration", required_argument, NULL, BEFORE_MIGRATION },
-        { "to-time", required_argument, NULL, TO_TIME },
-        { "to-index", required_argument, NULL, TO_INDEX },
-        { "object", required_argument, NULL, OBJECT },
-        { "list", no_argument, NULL, LIST },     { "cluster", required_argument, NULL, CLUSTER },
-        { "latest", no_argument, NULL, LATEST }, { "as", required_argument, NULL, AS },
-        { "extensions-path", required_argument, NULL, EXTENSIONS },
-        { "size-limit", required_argument, NULL, SETTING + DB_SETTING_SIZE_LIMIT },
-        { "transactions", required_argument, NULL, SETTING + DB_SETTING_IMMEDIATE },
-        { "concurrent", no_argument, NULL, SETTING + DB_SETTING_CONCURRENT },
-        { "no-foreign-keys", no_argument, NULL, SETTING + DB_SETTING_FOREIGN_KEYS },
-        { "id", required_argument, NULL, ID },
-        { "sort", required_argument, NULL, SORT },       { "force", no_argument, NULL, FORCE },
-        { "with-owner", no_argument, NULL, WITH_OWNER }, { "with-access", no_argument, NULL, WITH_ACCESS },
-        { "role", required_argument, NULL, ROLE },       { "claims", required_argument, NULL, CLAIMS },
-        { "expires", required_argument, NULL, EXPIRES }, { "comment", required_argument, NULL, COMMENT },
-        { "owner", required_argument, NULL, OWNER },     { "no-password", no_argument, NULL, NO_PASSWORD },
-        { "access", required_argument, NULL, ACCESS },
-        { "secure", no_argument, NULL, SECURE },         { "ssh", required_argument, NULL, SSH },
-        { "wait", required_argument, NULL, WAIT },       { "replica", no_argument, NULL, REPLICA },
-        { "backup", required_argument, NULL, BACKUP },   { "program", required_argument, NULL, PROGRAM },
-        { "upgrade", no_argument, NULL, UPGRADE },       { "leader", no_argument, NULL, LEADER },
-        { "kill", no_argument, NULL, KILL },             { "save-token", required_argument, NULL, SAVE_TOKEN },
-        { "databases", required_argument, NULL, DATABASES }, { "jobs", required_argument, NULL, JOBS },
-        { "status", no_argument, NULL, STATUS },             { "dry-run", no_argument, NULL, DRY_RUN },
-        { "baseline", required_argument, NULL, BASELINE },   { "convention", required_argument, NULL, CONVENTION },
-        { "skip", required_argument, NULL, SKIP },           { "placeholder", required_argument, NULL, PLACEHOLDER },
-        { "allow", required_argument, NULL, ALLOW },         { "out-of-order", no_argument, NULL, OUT_OF_ORDER },
-        { "connections", required_argument, NULL, CONNECTIONS },
-        { "seconds", required_argument, NULL, SECONDS },
-        { "rate", required_argument, NULL, RATE },
-        { "batch", required_argument, NULL, BATCH },
-        { "reads", required_argument, NULL, READS },
-        { "level", required_argument, NULL, LEVEL },
-        { "skewed", no_argument, NULL, SKEWED },
-        { "plot", required_argument, NULL, PLOT },
-        { "version", no_argument, NULL, 'v' },   { "help", no_argument, NULL, 'h' },
-        { 0 },
-};
 
 static rq_err take_number(const session *s, const char *name, unsigned least, unsigned most, unsigned *ret_number) {
         char *end;
@@ -187,31 +39,22 @@ static rq_err take_number(const session *s, const char *name, unsigned least, un
         return RQ_OK;
 }
 
-static rq_err take_for_bench(const session *s, bench_options *b, int flag) {
-        static const char *const levels[] = { "none", "weak", "linearizable", "strong" };
+static rq_err take_rate(const session *s, bench_options *b) {
         unsigned rate = 0;
-        switch (flag) {
-        case CONNECTIONS: return take_number(s, "--connections", 1, 1000, &b->connections);
-        case SECONDS: return take_number(s, "--seconds", 1, 86400, &b->seconds);
-        case BATCH: return take_number(s, "--batch", 1, 10000, &b->batch);
-        case READS: return take_number(s, "--reads", 0, 100, &b->reads);
-        case SKEWED: b->skewed = true; return RQ_OK;
-        case PLOT: b->plot = optarg; return RQ_OK;
-        case RATE: {
-                const rq_err r = take_number(s, "--rate", 1, 10000000, &rate);
-                b->rate = rate;
-                return r;
-        }
-        case LEVEL:
-                for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++)
-                        if (strcmp(optarg, levels[i]) == 0) {
-                                b->level = levels[i];
-                                return RQ_OK;
-                        }
-                session_usage_error(s, "--level takes none, weak, linearizable or strong, not %s", optarg);
-                return RQ_EINVAL;
-        default: return RQ_ENOENT;
-        }
+        const rq_err r = take_number(s, "--rate", 1, 10000000, &rate);
+        b->rate = rate;
+        return r;
+}
+
+static rq_err take_level(const session *s, bench_options *b) {
+        static const char *const levels[] = { "none", "weak", "linearizable", "strong" };
+        for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++)
+                if (strcmp(optarg, levels[i]) == 0) {
+                        b->level = levels[i];
+                        return RQ_OK;
+                }
+        session_usage_error(s, "--level takes none, weak, linearizable or strong, not %s", optarg);
+        return RQ_EINVAL;
 }
 
 /* The option of a switch reverses its initial value. */
@@ -299,127 +142,125 @@ static rq_err take_placeholder(control *c) {
         return RQ_EINVAL;
 }
 
-static uint64_t checked_bit(int flag) {
-        _Static_assert(SETTING + DB_SETTING_COUNT - FIRST_CHECKED <= 64, "each has a bit");
-        return flag >= FIRST_CHECKED ? UINT64_C(1) << (flag - FIRST_CHECKED) : 0;
-}
-
+/* The switch has no default, so that the compiler reports an option that is declared but not handled. */
 static rq_err take(void *arg, int flag) {
         control *c = arg;
-        c->checked_options |= checked_bit(flag);
-        switch (flag) {
-        case 'j': c->s.style.form = ROWS_JSON; return RQ_OK;
-        case WATCH: c->watch = true; return RQ_OK;
-        case YES: c->yes = true; return RQ_OK;
-        case ALL: c->all = true; return RQ_OK;
-        case POD: c->pod = true; return RQ_OK;
-        case FROM: c->from = optarg; return RQ_OK;
-        case TO: c->to = optarg; return RQ_OK;
-        case TABLE: return take_list(c, &c->tables);
-        case STRICT: c->strict = true; return RQ_OK;
-        case ROLE: return take_list(c, &c->access.roles);
-        case CLAIMS: return take_list(c, &c->access.claims);
-        case EXPIRES: c->access.expires = optarg; return RQ_OK;
-        case COMMENT: c->access.comment = optarg; return RQ_OK;
-        case OWNER: c->access.owner = optarg; return RQ_OK;
-        case NO_PASSWORD: c->access.no_password = true; return RQ_OK;
-        case ACCESS: c->access.load_mode = optarg; return RQ_OK;
-        case WITH_ACCESS: c->access.with_access = true; return RQ_OK;
-        case AS_OF: c->as_of = optarg; return RQ_OK;
-        case ONCE: c->once = true; return RQ_OK;
-        case REPLACE: c->replace = true; return RQ_OK;
-        case TO_TIME: c->restore.to_time = optarg; return RQ_OK;
-        case TO_INDEX: c->restore.to_index = optarg; return RQ_OK;
-        case OBJECT: c->restore.object = optarg; return RQ_OK;
-        case LIST: c->restore.list = true; return RQ_OK;
-        case CLUSTER: c->restore.cluster = optarg; return RQ_OK;
-        case AS: c->restore.as = optarg; return RQ_OK;
-        case LATEST: c->restore.latest = true; return RQ_OK;
-        case EXTENSIONS: c->restore.extensions = optarg; return RQ_OK;
-        case SETTING ... SETTING + DB_SETTING_COUNT - 1:
-                return take_setting(&c->s, &c->databases, (setting_id) (flag - SETTING));
-        case SORT: c->databases.sort = optarg; return RQ_OK;
-        case FORCE: c->databases.force = true; return RQ_OK;
-        case WITH_OWNER: c->databases.with_owner = true; return RQ_OK;
-        case ID: return take_id(&c->s, &c->databases);
-        case DIR_FLAG: c->folder = c->s.cluster_dir = optarg; return RQ_OK;
-        case SECURE: c->secure = true; return RQ_OK;
-        case REPLICA: c->replica = true; return RQ_OK;
-        case SSH: c->ssh = optarg; return RQ_OK;
-        case BACKUP: c->backup = optarg; return RQ_OK;
-        case PROGRAM: c->program = optarg; return RQ_OK;
-        case UPGRADE: c->upgrade = true; return RQ_OK;
-        case LEADER: c->leader = true; return RQ_OK;
-        case KILL: c->kill = true; return RQ_OK;
-        case SAVE_TOKEN: c->access.token_file = optarg; return RQ_OK;
-        case WAIT: return take_duration(c, "--wait takes a duration such as 30s or 5m", 1, UINT64_MAX, &c->wait_us);
-        case INTERVAL:
+        rq_assert(flag > 0 && flag < OPTION_OWN_IDS_END);
+        c->has_option[flag] = true;
+        switch ((control_option) flag) {
+        case OPTION_JSON: c->s.style.form = ROWS_JSON; return RQ_OK;
+        case OPTION_WATCH: c->watch = true; return RQ_OK;
+        case OPTION_YES: c->yes = true; return RQ_OK;
+        case OPTION_ALL: c->all = true; return RQ_OK;
+        case OPTION_POD: c->pod = true; return RQ_OK;
+        case OPTION_FROM: c->from = optarg; return RQ_OK;
+        case OPTION_TO: c->to = optarg; return RQ_OK;
+        case OPTION_TABLE: return take_list(c, &c->tables);
+        case OPTION_STRICT: c->strict = true; return RQ_OK;
+        case OPTION_ROLE: return take_list(c, &c->access.roles);
+        case OPTION_CLAIMS: return take_list(c, &c->access.claims);
+        case OPTION_EXPIRES: c->access.expires = optarg; return RQ_OK;
+        case OPTION_COMMENT: c->access.comment = optarg; return RQ_OK;
+        case OPTION_OWNER: c->access.owner = optarg; return RQ_OK;
+        case OPTION_NO_PASSWORD: c->access.no_password = true; return RQ_OK;
+        case OPTION_ACCESS: c->access.load_mode = optarg; return RQ_OK;
+        case OPTION_WITH_ACCESS: c->access.with_access = true; return RQ_OK;
+        case OPTION_AS_OF: c->as_of = optarg; return RQ_OK;
+        case OPTION_ONCE: c->once = true; return RQ_OK;
+        case OPTION_REPLACE: c->replace = true; return RQ_OK;
+        case OPTION_TO_TIME: c->restore.to_time = optarg; return RQ_OK;
+        case OPTION_TO_INDEX: c->restore.to_index = optarg; return RQ_OK;
+        case OPTION_OBJECT: c->restore.object = optarg; return RQ_OK;
+        case OPTION_LIST: c->restore.list = true; return RQ_OK;
+        case OPTION_CLUSTER: c->restore.cluster = optarg; return RQ_OK;
+        case OPTION_AS: c->restore.as = optarg; return RQ_OK;
+        case OPTION_LATEST: c->restore.latest = true; return RQ_OK;
+        case OPTION_EXTENSIONS_PATH: c->restore.extensions = optarg; return RQ_OK;
+        case OPTION_SIZE_LIMIT: return take_setting(&c->s, &c->databases, DB_SETTING_SIZE_LIMIT);
+        case OPTION_TRANSACTIONS: return take_setting(&c->s, &c->databases, DB_SETTING_IMMEDIATE);
+        case OPTION_CONCURRENT: return take_setting(&c->s, &c->databases, DB_SETTING_CONCURRENT);
+        case OPTION_NO_FOREIGN_KEYS: return take_setting(&c->s, &c->databases, DB_SETTING_FOREIGN_KEYS);
+        case OPTION_SORT: c->databases.sort = optarg; return RQ_OK;
+        case OPTION_FORCE: c->databases.force = true; return RQ_OK;
+        case OPTION_WITH_OWNER: c->databases.with_owner = true; return RQ_OK;
+        case OPTION_ID: return take_id(&c->s, &c->databases);
+        case OPTION_DIR: c->folder = c->s.cluster_dir = optarg; return RQ_OK;
+        case OPTION_SECURE: c->secure = true; return RQ_OK;
+        case OPTION_REPLICA: c->replica = true; return RQ_OK;
+        case OPTION_SSH: c->ssh = optarg; return RQ_OK;
+        case OPTION_BACKUP: c->backup = optarg; return RQ_OK;
+        case OPTION_PROGRAM: c->program = optarg; return RQ_OK;
+        case OPTION_UPGRADE: c->upgrade = true; return RQ_OK;
+        case OPTION_LEADER: c->leader = true; return RQ_OK;
+        case OPTION_KILL: c->kill = true; return RQ_OK;
+        case OPTION_SAVE_TOKEN: c->access.token_file = optarg; return RQ_OK;
+        case OPTION_WAIT:
+                return take_duration(c, "--wait takes a duration such as 30s or 5m", 1, UINT64_MAX, &c->wait_us);
+        case OPTION_INTERVAL:
                 return take_duration(c, "--interval takes a duration such as 30s or 1h", 0, UINT64_MAX,
                                      &c->mirror.interval_us);
-        case HEARTBEAT:
+        case OPTION_HEARTBEAT:
                 return take_duration(c, "--heartbeat takes a duration from 1s to 1h", SECOND_US, 3600 * SECOND_US,
                                      &c->mirror.heartbeat_us);
-        case NAME: return take_mirror_name(c);
-        case DATABASES: return fleet_take_patterns(&c->s, optarg, &c->fleet);
-        case JOBS: return fleet_take_jobs(&c->s, optarg, &c->fleet);
-        case STATUS: return take_migrate_mode(c, MIGRATE_STATUS);
-        case BEFORE_MIGRATION: c->databases.before_migration = optarg; return RQ_OK;
-        case DRY_RUN: c->dry_run = true; return take_migrate_mode(c, MIGRATE_DRY_RUN);
-        case BASELINE: return take_migrate_mode(c, MIGRATE_BASELINE);
-        case CONVENTION: c->migrate.convention = optarg; return RQ_OK;
-        case PLACEHOLDER: return take_placeholder(c);
-        case OUT_OF_ORDER: c->migrate.is_out_of_order = true; return RQ_OK;
-        case SKIP: return take_word(c, &c->migrate.skipped);
-        case ALLOW: return take_word(c, &c->migrate.allowed);
-        case 'v': (void) puts("rqctl " RQ_VERSION); exit(EXIT_SUCCESS);
-        case 'h': c->help = true; return RQ_OK;
-        case CONNECTIONS:
-        case SECONDS:
-        case RATE:
-        case BATCH:
-        case READS:
-        case LEVEL:
-        case SKEWED:
-        case PLOT: return take_for_bench(&c->s, &c->bench, flag);
-        default: return RQ_EINVAL;
+        case OPTION_NAME: return take_mirror_name(c);
+        case OPTION_DATABASES: return fleet_take_patterns(&c->s, optarg, &c->fleet);
+        case OPTION_JOBS: return fleet_take_jobs(&c->s, optarg, &c->fleet);
+        case OPTION_STATUS: return take_migrate_mode(c, MIGRATE_STATUS);
+        case OPTION_BEFORE_MIGRATION: c->databases.before_migration = optarg; return RQ_OK;
+        case OPTION_DRY_RUN: c->dry_run = true; return take_migrate_mode(c, MIGRATE_DRY_RUN);
+        case OPTION_BASELINE: return take_migrate_mode(c, MIGRATE_BASELINE);
+        case OPTION_CONVENTION: c->migrate.convention = optarg; return RQ_OK;
+        case OPTION_PLACEHOLDER: return take_placeholder(c);
+        case OPTION_OUT_OF_ORDER: c->migrate.is_out_of_order = true; return RQ_OK;
+        case OPTION_SKIP: return take_word(c, &c->migrate.skipped);
+        case OPTION_ALLOW: return take_word(c, &c->migrate.allowed);
+        case OPTION_VERSION: (void) puts("rqctl " RQ_VERSION); exit(EXIT_SUCCESS);
+        case OPTION_HELP: c->help = true; return RQ_OK;
+        case OPTION_CONNECTIONS: return take_number(&c->s, "--connections", 1, 1000, &c->bench.connections);
+        case OPTION_SECONDS: return take_number(&c->s, "--seconds", 1, 86400, &c->bench.seconds);
+        case OPTION_RATE: return take_rate(&c->s, &c->bench);
+        case OPTION_BATCH: return take_number(&c->s, "--batch", 1, 10000, &c->bench.batch);
+        case OPTION_READS: return take_number(&c->s, "--reads", 0, 100, &c->bench.reads);
+        case OPTION_LEVEL: return take_level(&c->s, &c->bench);
+        case OPTION_SKEWED: c->bench.skewed = true; return RQ_OK;
+        case OPTION_PLOT: c->bench.plot = optarg; return RQ_OK;
         }
+        return RQ_EINVAL;
 }
 
 rq_err options_parse(control *c, int argc, char **argv) {
-        static const char letters[] = "jvh";
         c->folder = PROFILE_DEFAULT_DIR;
         c->bench = (bench_options) { .connections = 16, .seconds = 10, .batch = 1, .reads = 90, .level = "weak" };
         c->mirror = (mirror_options) { .interval_us = SECOND_US / 100, .heartbeat_us = 55 * SECOND_US };
-        const char *first = connection_first_word(argc, argv, letters, flags) ?: "";
+        const char *first = connection_first_word(argc, argv, option_table) ?: "";
         if (strcmp(first, "install") == 0 || strcmp(first, "certificates") == 0 || strcmp(first, "start") == 0 ||
             strcmp(first, "stop") == 0)
                 c->s.cluster_dir = c->folder; /* no other cluster's profile applies */
-        c->s.json_errors = connection_has_option(argc, argv, letters, flags, 'j');
+        c->s.json_errors = connection_has_option(argc, argv, option_table, OPTION_JSON);
         const bool knows_as = strcmp(first, "backups") == 0;
-        const rq_err r = connection_options(argc, argv, &c->s, letters, flags, take, c);
+        const rq_err r = connection_options(argc, argv, &c->s, option_table, false, take, c);
         if (c->restore.as != NULL && !knows_as) { /* for the older tasks, it is short for --as-of */
                 c->as_of = RQ_TAKE(c->restore.as, NULL);
-                c->checked_options = (c->checked_options & ~checked_bit(AS)) | checked_bit(AS_OF);
+                c->has_option[OPTION_AS] = false;
+                c->has_option[OPTION_AS_OF] = true;
         }
         return r;
 }
 
-static size_t row_of(const struct option *flag) {
-        for (size_t row = 0;; row++) {
-                rq_assert(row < option_count);
-                const char *name = option_table[row].name + strlen("--");
-                if (rq_bytes_equal(rq_bytes_of(name, strcspn(name, " ")), rq_bytes_text(flag->name)))
-                        return row;
-        }
+static bool takes_option(const control_task *task, int id) {
+        for (const option_row *row = option_table; row->name != NULL; row++)
+                if (row->id == id && (row->tasks == NULL || row->is_ignored_elsewhere || option_applies_to(row, task)))
+                        return true;
+        return false;
 }
 
 const char *options_misplaced(const control *c, const control_task *task, char text[static OPTION_TEXT_BYTES]) {
         char prefix[48];
-        for (const struct option *flag = flags; flag->name != NULL; flag++) {
-                if ((c->checked_options & checked_bit(flag->val)) == 0 || option_applies_to(row_of(flag), task))
+        for (const option_row *row = option_table; row->name != NULL; row++) {
+                if (!c->has_option[row->id] || takes_option(task, row->id))
                         continue;
-                (void) snprintf(prefix, sizeof prefix, "--%s applies only to", flag->name);
-                return option_list_tasks(prefix, row_of(flag), text);
+                (void) snprintf(prefix, sizeof prefix, "--%s applies only to", row->name);
+                return option_list_tasks(prefix, row, text);
         }
         return NULL;
 }

@@ -4,21 +4,16 @@
 
 #include "task_table.h"
 
-enum { OPTION_TASKS_MAX = 12, OPTION_TEXT_BYTES = 200 };
+enum { OPTION_TEXT_BYTES = 200 };
 
-typedef struct task_option {
-        const char *tasks[OPTION_TASKS_MAX];
-        const char *name, *help;
-} task_option;
+/* Generated from commands.toml. The general options come first, and rows with the same tasks are adjacent. */
+extern const option_row option_table[];
 
-/* Options of particular tasks. Rows with the same tasks are adjacent. */
-extern const task_option option_table[];
-extern const size_t option_count;
-
-bool option_applies_to(size_t row, const control_task *task);
+/* Whether the row lists the task. */
+bool option_applies_to(const option_row *row, const control_task *task);
 
 /* Returns text, filled with the prefix and the tasks of a row as "a, b and c". */
-const char *option_list_tasks(const char *prefix, size_t row, char text[static OPTION_TEXT_BYTES]);
+const char *option_list_tasks(const char *prefix, const option_row *row, char text[static OPTION_TEXT_BYTES]);
 
 /* Sets the defaults in c, and then the options. c borrows argv, whose other words then begin at optind. --version exits
  * the program. Errors: RQ_EINVAL, after a message. */

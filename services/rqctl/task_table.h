@@ -13,13 +13,15 @@ typedef struct control_task {
         int least, most;        /* arguments; most < 0: any number */
         const char *question;   /* asked before something is lost: %s is the first argument */
         const char *question_for_all; /* replaces it if no database is selected: the task then changes all */
+        bool asks;              /* for confirmation: with question, or in its own function */
+        bool takes_database;    /* --database. Others concern the cluster or a machine, or have it as an argument */
         bool changes_database;  /* its prompt and result name the database, from control.target */
         const char *done;       /* what a command of rqsql leaves unsaid; NULL: nothing */
         const char *no_json;    /* why it has none */
         const char *group;      /* the heading in the help, on the first task of a group */
 } control_task;
 
-/* In the order of the help. The last row has no name. */
+/* Generated from commands.toml, in the order of the help. The last row has no name. */
 extern const control_task task_table[];
 
 /* Returns the task whose name begins the words, or NULL. *ret_words: the words in its name; two win over one. */
@@ -27,8 +29,5 @@ const control_task *task_named(int count, char **words, int *ret_words);
 
 /* The same, but also checks the number of arguments. NULL after a message. */
 const control_task *task_find(const control *c, int count, char **words, int *ret_words);
-
-/* Whether --database applies. The other tasks concern the cluster or a machine, or name their database themselves. */
-bool task_takes_database(const control_task *task);
 
 #endif

@@ -5,12 +5,9 @@
 #include "access/tasks.h"
 #include "archive/tasks.h"
 #include "backups/tasks.h"
-#include "cluster/tasks.h"
 #include "databases/tasks.h"
-#include "history/tasks.h"
-#include "migrate/tasks.h"
 #include "options.h"
-#include "setup/tasks.h"
+#include "task/tasks.h"
 
 /* Returns the message for a required option that is missing, or NULL. */
 static const char *missing_option(const control *c, const control_task *task, const char *argument) {
@@ -73,7 +70,7 @@ static bool ignores_database(const control_task *task, const char *argument, con
 
 static bool check_database(const session *s, const control_task *task, const char *argument) {
         const char *chosen = s->http.database.name;
-        if (chosen[0] == '\0' || s->database_is_implied || task_takes_database(task) ||
+        if (chosen[0] == '\0' || s->database_is_implied || task->takes_database ||
             ignores_database(task, argument, chosen))
                 return true;
         session_usage_error(s, "%s takes neither --database nor a URL with /databases/%s. Pass only the address of a "

@@ -11,6 +11,7 @@ import functools
 import hashlib
 import pathlib
 import re
+import subprocess
 import sys
 import itertools
 
@@ -164,8 +165,8 @@ ROOMS = {
 # The service's own files, in the same way.
 FILES = {
     "client": [],
-    "rqsql": ["main", "options", "words"],
-    "rqctl": ["main", "help", "validation", "options", "task_table"],
+    "rqsql": ["main", "options", "option_table", "words"],
+    "rqctl": ["main", "help", "validation", "tables", "options", "task_table"],
     "backup": ["main", "service"],
     "store": ["main", "service", "dispatch", "watchdog", "databases"],
     "gateway": ["main", "service", "dispatch", "links"],
@@ -547,6 +548,12 @@ def openapi_is_the_api():
         check(told.get(row) == methods, f"{name}: {row[0]}: the gateway's table has {methods}, and this {told.get(row)}")
 
 
+def commands_are_generated() -> None:
+    """Option tables, man pages and completions match their declarations."""
+    done = subprocess.run([sys.executable, "-B", ROOT / "packaging/commands/outputs.py", "--check"], capture_output=True, text=True, check=False)
+    check(done.returncode == 0, (done.stdout + done.stderr).strip())
+
+
 def error_codes_are_documented() -> None:
     """docs/openapi.yaml has all codes."""
     sqlite, own = (dict(re.findall(r"^ +X\((\w+), (\w+)\)", part, re.M))
@@ -559,7 +566,7 @@ def error_codes_are_documented() -> None:
 def main():
     for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, consensus_has_parts, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, assertions_stay_on, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
                  flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
-                 tops_are_small, references_resolve, pages_are_sound, pages_that_are_named, python_names, error_codes_are_documented, openapi_is_the_api):
+                 tops_are_small, references_resolve, pages_are_sound, pages_that_are_named, python_names, commands_are_generated, error_codes_are_documented, openapi_is_the_api):
         rule()
     for text in problems:
         print(text)

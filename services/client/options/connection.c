@@ -1,5 +1,6 @@
 #include "options/connection.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -7,30 +8,10 @@
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/duration.h"
+#include "options/connection_table.h"
 #include "options/suggestion.h"
 
-enum { SOCKET = 1000, PASSWORD_FILE, TOKEN_FILE, DATABASE, PROFILE };
-
-static const struct option flags[] = {
-        { "alternatives", required_argument, NULL, 'a' },
-        { "scheme", required_argument, NULL, 's' },
-        { "host", required_argument, NULL, 'H' },
-        { "port", required_argument, NULL, 'p' },
-        { "prefix", required_argument, NULL, 'P' },
-        { "insecure", no_argument, NULL, 'i' },
-        { "ca-cert", required_argument, NULL, 'c' },
-        { "client-cert", required_argument, NULL, 'd' },
-        { "client-key", required_argument, NULL, 'k' },
-        { "user", required_argument, NULL, 'u' },
-        { "http-timeout", required_argument, NULL, 't' },
-        { "database", required_argument, NULL, DATABASE },
-        { "socket", required_argument, NULL, SOCKET },
-        { "password-file", required_argument, NULL, PASSWORD_FILE },
-        { "token-file", required_argument, NULL, TOKEN_FILE },
-        { "profile", required_argument, NULL, PROFILE },
-};
-
-enum { FLAG_COUNT = sizeof flags / sizeof flags[0], OWN_MAX = 128 };
+enum { OPTIONS_MAX = 160 };
 
 typedef struct wanted {
         const char *host, *port, *alternatives, *password_file, *token_file, *profile;
@@ -39,31 +20,7 @@ typedef struct wanted {
 
 static const char *program(void) { return program_invocation_short_name; }
 
-void connection_print_help(void) {
-        (void) printf("      --profile FILE       nodes, CA and credentials (default: $RQSQL_PROFILE,\n"
-                      "                           or " PROFILE_DEFAULT_DIR "/" PROFILE_NAME " if it exists)\n"
-                      "  -H, --host HOST          name, address or URL of a node (default: 127.0.0.1,\n"
-                      "                           then the socket " LOCAL_SOCKET ")\n"
-                      "  -p, --port PORT          its HTTP port (default: 4001)\n"
-                      "  -a, --alternatives HOST:PORT,...\n"
-                      "                           other nodes to try if one is unreachable\n"
-                      "      --socket PATH        unix socket of a node on this machine\n"
-                      "      --database NAME      use this database; a URL that ends in\n"
-                      "                           /databases/NAME/ does the same\n"
-                      "  -s, --scheme SCHEME      http or https\n"
-                      "  -P, --prefix PATH        path prefix, for a node behind a proxy\n"
-                      "  -c, --ca-cert FILE       CA for verifying the node's certificate\n"
-                      "  -d, --client-cert FILE   client certificate\n"
-                      "  -k, --client-key FILE    private key of the client certificate\n"
-                      "  -i, --insecure           do not verify the node's certificate\n"
-                      "  -u, --user NAME          user name; the password is prompted for, or read from\n"
-                      "                           a file or $RQSQL_PASSWORD\n"
-                      "      --password-file FILE read the password from the first line of FILE\n"
-                      "      --token-file FILE    log in with the token or JWT in FILE; without this\n"
-                      "                           option and --user, $RQSQL_TOKEN applies\n"
-                      "  -t, --http-timeout TIME  time limit for a statement, such as 5m (default: the\n"
-                      "                           node's limit)\n");
-}
+void connection_print_help(void) { option_print_table(connection_table); }
 
 /* rqlite's NAME:PASSWORD, too. The password goes out of the list of processes. */
 static void take_user(session *s, char *user) {
@@ -133,33 +90,30 @@ static rq_bytes path_of(const char *text, const char *ends) { return rq_bytes_of
 
 /* Errors: RQ_ENOENT (a flag of the program's own), RQ_EINVAL (after a message). */
 static rq_err take(session *s, wanted *w, int flag) {
-        switch (flag) {
-        case CONNECTION_WORD:
-                if (w->host != NULL || !is_address(optarg))
-                        return RQ_ENOENT;
-                s->http.hosts[0] = w->host = optarg; /* the program sees that there is one */
-                return RQ_OK;
-        case 'a': w->alternatives = optarg; return RQ_OK;
-        case 'H': s->http.hosts[0] = w->host = optarg; return RQ_OK;
-        case 'p': w->port = optarg; return RQ_OK;
-        case 'P': s->http.prefix = optarg; return RQ_OK;
-        case 'i': s->http.insecure = true; return RQ_OK;
-        case 'c': s->http.ca_file = optarg; w->tls = true; return RQ_OK;
-        case 'd': s->http.cert_file = optarg; w->tls = true; return RQ_OK;
-        case 'k': s->http.key_file = optarg; w->tls = true; return RQ_OK;
-        case 'u': take_user(s, optarg); return RQ_OK;
-        case 't': return take_timeout(s, optarg);
-        case SOCKET: s->http.socket = optarg; return RQ_OK;
-        case DATABASE: return choose_database(s, rq_bytes_text(optarg));
-        case PASSWORD_FILE: w->password_file = optarg; return RQ_OK;
-        case TOKEN_FILE: w->token_file = optarg; return RQ_OK;
-        case PROFILE: w->profile = optarg; return RQ_OK;
-        case 's':
+        if (flag == CONNECTION_WORD && w->host == NULL && is_address(optarg))
+                flag = OPTION_HOST;
+        switch ((connection_option) flag) {
+        case OPTION_ALTERNATIVES: w->alternatives = optarg; return RQ_OK;
+        case OPTION_HOST: s->http.hosts[0] = w->host = optarg; return RQ_OK;
+        case OPTION_PORT: w->port = optarg; return RQ_OK;
+        case OPTION_PREFIX: s->http.prefix = optarg; return RQ_OK;
+        case OPTION_INSECURE: s->http.insecure = true; return RQ_OK;
+        case OPTION_CA_CERT: s->http.ca_file = optarg; w->tls = true; return RQ_OK;
+        case OPTION_CLIENT_CERT: s->http.cert_file = optarg; w->tls = true; return RQ_OK;
+        case OPTION_CLIENT_KEY: s->http.key_file = optarg; w->tls = true; return RQ_OK;
+        case OPTION_USER: take_user(s, optarg); return RQ_OK;
+        case OPTION_HTTP_TIMEOUT: return take_timeout(s, optarg);
+        case OPTION_SOCKET: s->http.socket = optarg; return RQ_OK;
+        case OPTION_DATABASE: return choose_database(s, rq_bytes_text(optarg));
+        case OPTION_PASSWORD_FILE: w->password_file = optarg; return RQ_OK;
+        case OPTION_TOKEN_FILE: w->token_file = optarg; return RQ_OK;
+        case OPTION_PROFILE: w->profile = optarg; return RQ_OK;
+        case OPTION_SCHEME:
                 s->http.scheme = optarg;
                 w->scheme = true;
                 return RQ_OK;
-        default: return RQ_ENOENT;
         }
+        return RQ_ENOENT;
 }
 
 /* "name", "name:port", "::1", "[::1]:port". The answer lives as long as the program. */
@@ -442,62 +396,80 @@ static char *with_two_dashes(char *word, const struct option *all) {
 
 /* The arguments of getopt_long(): the shared options and the program's own. */
 typedef struct grammar {
-        struct option options[FLAG_COUNT + OWN_MAX + 1];
-        char letters[64];
+        const option_row *rows[OPTIONS_MAX]; /* of the options, in the same order */
+        struct option options[OPTIONS_MAX + 1];
+        size_t count;
+        char letters[128];
 } grammar;
 
-/* in_order: words that are no options are returned in their place, and argv is not permuted. */
-static void make_grammar(grammar *g, const char *own_letters, const struct option *own, bool in_order) {
-        size_t count = FLAG_COUNT;
-        *g = (grammar) {0};
-        memcpy(g->options, flags, sizeof flags);
-        for (; own->name != NULL; own++) {
-                rq_assert(count < FLAG_COUNT + OWN_MAX);
-                g->options[count++] = *own;
-        }
-        (void) snprintf(g->letters, sizeof g->letters, "%s:a:s:H:p:P:ic:d:k:u:t:%s", in_order ? "-" : "",
-                        own_letters + (own_letters[0] == '-'));
+static const option_row *find_row(const grammar *g, int id) {
+        for (size_t i = 0; i < g->count; i++)
+                if (g->rows[i]->id == id)
+                        return g->rows[i];
+        return NULL;
 }
 
-/* The options of each version after 0.5, newest first. None makes an abbreviation of an older option ambiguous. */
-static const char *const recent_options[] = {
-        " allow as backup before-migration convention heartbeat interval kill leader name out-of-order placeholder"
-        " program save-token skip spreadsheet transactions upgrade with-access ",
-        " baseline concurrent databases dry-run force jobs sort status with-owner write ",
-};
+static void add_options(grammar *g, const option_row *rows) {
+        for (const option_row *row = rows; row->name != NULL; row++) {
+                if (find_row(g, row->id) != NULL) /* another meaning of the same option */
+                        continue;
+                const size_t size = strlen(g->letters);
+                rq_assert(g->count < OPTIONS_MAX && size + sizeof "x:" <= sizeof g->letters);
+                g->rows[g->count] = row;
+                g->options[g->count++] = (struct option) {
+                        row->name, row->value != NULL ? required_argument : no_argument, NULL, row->id
+                };
+                if (row->id < OPTION_LETTERS_END)
+                        (void) snprintf(g->letters + size, sizeof "x:", "%c%s", row->id, row->value != NULL ? ":" : "");
+        }
+}
 
+/* in_order: words that are no options are returned in their place, and argv is not permuted. */
+static void make_grammar(grammar *g, const option_row *own, bool in_order) {
+        *g = (grammar) {0};
+        (void) snprintf(g->letters, sizeof g->letters, "%s:", in_order ? "-" : "");
+        add_options(g, connection_table);
+        add_options(g, own);
+}
+
+/* The newest version before this one that added an option; 0: none. */
+static unsigned version_before(const grammar *g, unsigned version) {
+        unsigned newest = 0;
+        for (size_t i = 0; i < g->count; i++)
+                if (g->rows[i]->since < version && g->rows[i]->since > newest)
+                        newest = g->rows[i]->since;
+        return newest;
+}
+
+/* A new option must not make the abbreviation of an older one ambiguous. So an abbreviation that fails is tried again
+ * without the options of the newest version, then also without those of the one before, and so on. */
 static int next_option(int argc, char **argv, const grammar *g) {
-        grammar older = *g;
         int flag = getopt_long(argc, argv, g->letters, g->options, NULL);
-        for (size_t i = 0; i < sizeof recent_options / sizeof recent_options[0] && flag == '?' && optopt == 0; i++) {
-                size_t count = 0;
-                for (const struct option *o = older.options; o->name != NULL; o++) {
-                        char word[64];
-                        (void) snprintf(word, sizeof word, " %s ", o->name);
-                        if (strstr(recent_options[i], word) == NULL)
-                                older.options[count++] = *o;
-                }
-                older.options[count] = (struct option) {0};
+        for (unsigned version = UINT_MAX; flag == '?' && optopt == 0 && (version = version_before(g, version)) > 0;) {
+                struct option older[OPTIONS_MAX + 1] = {0};
+                for (size_t i = 0, count = 0; i < g->count; i++)
+                        if (g->rows[i]->since < version)
+                                older[count++] = g->options[i];
                 optind--;
-                flag = getopt_long(argc, argv, g->letters, older.options, NULL);
+                flag = getopt_long(argc, argv, g->letters, older, NULL);
         }
         return flag;
 }
 
-bool connection_has_option(int argc, char **argv, const char *own_letters, const struct option *own, int sought) {
+bool connection_has_option(int argc, char **argv, const option_row *own, int sought) {
         grammar g;
         bool found = false;
-        make_grammar(&g, own_letters, own, true);
+        make_grammar(&g, own, true);
         for (int flag; (flag = next_option(argc, argv, &g)) >= 0;)
                 found = found || flag == sought;
         optind = 0; /* resets getopt */
         return found;
 }
 
-const char *connection_first_word(int argc, char **argv, const char *own_letters, const struct option *own) {
+const char *connection_first_word(int argc, char **argv, const option_row *own) {
         grammar g;
         int flag = 0;
-        make_grammar(&g, own_letters, own, true);
+        make_grammar(&g, own, true);
         while (flag >= 0 && flag != CONNECTION_WORD)
                 flag = next_option(argc, argv, &g);
         const char *word = flag == CONNECTION_WORD ? optarg : optind < argc ? argv[optind] : NULL;
@@ -509,12 +481,10 @@ const char *connection_first_word(int argc, char **argv, const char *own_letters
  * never shown: it may be a password. */
 static void refuse_option(const session *s, const grammar *g, int flag, const char *word) {
         RQ_CLEANUP(rq_freep) char *name = strndup(word, strcspn(word, "="));
-        const struct option *known = g->options;
-        while (known->name != NULL && known->val != optopt)
-                known++;
+        const option_row *known = find_row(g, optopt);
         if (flag == ':') {
                 session_usage_error(s, "%s requires a value", word);
-        } else if (known->name != NULL && strchr(word, '=') != NULL) {
+        } else if (known != NULL && strchr(word, '=') != NULL) {
                 session_usage_error(s, "--%s does not take a value", known->name);
         } else if (optopt != 0 || name == NULL) {
                 session_usage_error(s, "unknown option -%c. %s --help lists the options", optopt, program());
@@ -529,21 +499,25 @@ static void refuse_option(const session *s, const grammar *g, int flag, const ch
         }
 }
 
-rq_err connection_options(int argc, char **argv, session *s, const char *own_letters, const struct option *own,
+rq_err connection_options(int argc, char **argv, session *s, const option_row *own, bool takes_words,
                           rq_err (*take_own)(void *arg, int flag), void *arg) {
-        const bool takes_words = own_letters[0] == '-';
         grammar g;
         wanted w = {0};
-        make_grammar(&g, own_letters, own, takes_words);
+        make_grammar(&g, own, takes_words);
         for (;;) {
                 if (takes_words && optind < argc)
                         argv[optind] = with_two_dashes(argv[optind], g.options);
-                const int flag = next_option(argc, argv, &g);
+                int flag = next_option(argc, argv, &g);
                 if (flag < 0)
                         break;
                 if ((flag == '?' || flag == ':') && !s->as_rqlite) {
                         refuse_option(s, &g, flag, argv[optind - 1]);
                         return RQ_EINVAL;
+                }
+                const option_row *row = find_row(&g, flag);
+                if (row != NULL && row->short_for != 0) {
+                        optarg = (char *) row->name;
+                        flag = row->short_for;
                 }
                 rq_err r = take(s, &w, flag);
                 if (r == RQ_ENOENT)

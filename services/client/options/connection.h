@@ -5,26 +5,26 @@
 
 #include <getopt.h>
 
+#include "options/option.h"
 #include "session/session.h"
 
 #define LOCAL_SOCKET "/run/rq/http.sock" /* of the package's node */
 
-/* The flag of a word that is none, if own_letters begin with a dash. The first that is a node's URL or HOST:PORT names
- * the node. */
+/* The flag of a word that is no option, with takes_words. The first URL or HOST:PORT names the node. */
 enum { CONNECTION_WORD = 1 };
 
-/* Reads all flags, and sets the session's client. The program's own flags (own, which ends with zeros, and the letters
- * of the short ones) go to take_own. argv stays in use; a password in it is hidden from the list of processes. optind
- * is the first word that is no flag. Errors: RQ_EINVAL, after a message, and what take_own returns. */
-rq_err connection_options(int argc, char **argv, session *s, const char *own_letters, const struct option *own,
+/* Reads all options, and sets the session's client. take_own gets the id of each of the program's own options, with its
+ * value in optarg. argv stays in use; a password in it is hidden from the list of processes. optind is the first word
+ * that is no option. Errors: RQ_EINVAL, after a message, and what take_own returns. */
+rq_err connection_options(int argc, char **argv, session *s, const option_row *own, bool takes_words,
                           rq_err (*take_own)(void *arg, int flag), void *arg);
 
 /* Whether the command line has the option with the value sought, even after a wrong one. Prints nothing. Call it before
  * connection_options(). */
-bool connection_has_option(int argc, char **argv, const char *own_letters, const struct option *own, int sought);
+bool connection_has_option(int argc, char **argv, const option_row *own, int sought);
 
 /* The first word that is neither an option nor its value, or NULL. Call it before connection_options(). */
-const char *connection_first_word(int argc, char **argv, const char *own_letters, const struct option *own);
+const char *connection_first_word(int argc, char **argv, const option_row *own);
 
 /* The lines of --help about them. */
 void connection_print_help(void);

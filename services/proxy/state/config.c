@@ -16,51 +16,28 @@
 #include "server/fields.h"
 #include "server/namespace.h"
 #include "state/config_file.h"
+#include "state/flag_table.h"
 
 enum { SECRET_BYTES_MAX = 512, VARIABLE_BYTES = 48, UNIX_PATH_BYTES_MAX = 107 };
 
-#define FLAGS(X)                                                                                                       \
-        X(CONFIG, "config", "FILE", "", "File with RQ_PROXY_ variables, such as the app.conf of rqctl init")           \
-        X(NODES, "nodes", "URL,...", "", "Initial node URLs; the proxy discovers the others (required)")               \
-        X(LISTEN, "listen", "ADDRESS,...", "localhost:4000", "Listen addresses: host:port or unix:/path")              \
-        X(DATABASE, "database", "NAME", "", "Serve only this database, for clients that cannot use a base URL")        \
-        X(DATABASE_DOMAIN, "database-domain", "DOMAIN", "", "Route the host NAME.DOMAIN to the database NAME")         \
-        X(USER, "user", "NAME", "", "The proxy's own user, with the permissions ready and status")                     \
-        X(PASSWORD_FILE, "password-file", "FILE", "", "File with the password of -user; or set RQ_PROXY_PASSWORD")     \
-        X(CA_CERT, "ca-cert", "FILE", "", "CA of the nodes' certificates, instead of the system's CAs")                \
-        X(SERVER_NAME, "server-name", "NAME", "", "Name to expect in the nodes' certificates, instead of their host")  \
-        X(NODE_CERT, "node-cert", "FILE", "", "Client certificate to present to the nodes")                            \
-        X(NODE_KEY, "node-key", "FILE", "", "Private key for -node-cert")                                              \
-        X(CERT, "cert", "FILE", "", "Serve HTTPS with this certificate; required beyond loopback")                     \
-        X(KEY, "key", "FILE", "", "Private key for -cert")                                                             \
-        X(CLUSTER_ID, "cluster-id", "ID", "", "Use only the cluster with this ID, shown in /proxy/status")             \
-        X(TIMEOUT, "timeout", "DURATION", "30s", "How long to retry a request without a timeout parameter")            \
-        X(PROBE_TIMEOUT, "probe-timeout", "DURATION", "500ms", "Timeout of a node's health check")                     \
-        X(IDLE_PROBE, "idle-probe-interval", "DURATION", "0s", "On a metered link, check distant nodes this often")    \
-        X(LOCAL_READS, "local-reads", "MODE", "auto", "Send local reads to -nodes: on, off, or auto (if replicas)")    \
-        X(READ_LEVEL, "read-level", "LEVEL", "", "Level of reads that name none: none, auto, weak or linearizable")    \
-        X(READ_FRESHNESS, "read-freshness", "DURATION", "0s", "Freshness of the reads that -read-level makes local")   \
-        X(BUFFER_DIR, "buffer-dir", "DIR", "", "Where to buffer bodies over 1 MiB (default $TMPDIR or /var/tmp)")      \
-        X(UNIX_MODE, "unix-mode", "MODE", "0660", "Permissions of a Unix socket")                                      \
-        X(UNIX_GROUP, "unix-group", "GROUP", "", "Group of a Unix socket")                                             \
-        X(LOG_LEVEL, "log-level", "LEVEL", "info", "Minimum log level: debug, info, warn or error")                    \
-        X(LOG_FORMAT, "log-format", "FORMAT", "plain", "Log format: plain or json")
-
 typedef enum flag_id {
 #define X(id, ...) FLAG_##id,
-        FLAGS(X)
+        PROXY_FLAGS(X)
 #undef X
         FLAG_COUNT
 } flag_id;
 
 static const struct flag { const char *name, *value_name, *initial, *help; } flags[FLAG_COUNT] = {
 #define X(id, ...) { __VA_ARGS__ },
-        FLAGS(X)
+        PROXY_FLAGS(X)
 #undef X
 };
 
-static const struct action { const char *name; config_action action; } actions[] = {
-        { "help", CONFIG_HELP }, { "h", CONFIG_HELP }, { "version", CONFIG_VERSION }, { "check-config", CONFIG_CHECK },
+static const struct action { config_action action; const char *name, *help; } actions[] = {
+#define X(id, ...) { CONFIG_##id, __VA_ARGS__ },
+        PROXY_ACTIONS(X)
+#undef X
+        { CONFIG_HELP, "h", NULL },
 };
 
 typedef struct reader {
@@ -82,10 +59,9 @@ void proxy_config_print_help(FILE *out) {
                 (void) fprintf(out, "  -%s %s\n        %s", f->name, f->value_name, f->help);
                 (void) fprintf(out, f->initial[0] != '\0' ? " (default %s)\n" : "%s\n", f->initial);
         }
-        (void) fputs("  --check-config\n        Check the flags and the files that they name, and exit\n"
-                     "  --version\n        Print the version, and exit\n"
-                     "  --help\n        Print this help, and exit\n\n"
-                     "Each option can also be set in the environment: -ca-cert is RQ_PROXY_CA_CERT.\n", out);
+        for (const struct action *a = actions; a->help != NULL; a++)
+                (void) fprintf(out, "  --%s\n        %s\n", a->name, a->help);
+        (void) fputs("\nEach option can also be set in the environment: -ca-cert is RQ_PROXY_CA_CERT.\n", out);
 }
 
 /* --- sources ------------------------------------------------------------------ */
@@ -283,7 +259,7 @@ static rq_err read_site(reader *in) {
                                 in->values[FLAG_READ_LEVEL]);
         c->local_reads = (local_reads) mode;
         c->read_level = levels[level];
-        rq_err r = read_duration(in, FLAG_IDLE_PROBE, "0s", "90s", &c->idle_probe_interval_us);
+        rq_err r = read_duration(in, FLAG_IDLE_PROBE_INTERVAL, "0s", "90s", &c->idle_probe_interval_us);
         if (r >= 0)
                 r = read_duration(in, FLAG_READ_FRESHNESS, "0s", "8760h", &freshness_us);
         /* Without -read-level, the freshness applies to the nodes' own -read-level. */
@@ -392,7 +368,7 @@ rq_err proxy_config_load(int argc, char **argv, proxy_config *config, rq_buf *pr
                 r = read_flag(&in, argc, argv, &at);
         if (r >= 0 && in.nodes.size > 0)
                 r = rq_buf_append(&in.nodes, "", 1);
-        if (r >= 0 && config->action <= CONFIG_CHECK)
+        if (r >= 0 && config->action <= CONFIG_CHECK_CONFIG)
                 r = read_environment(&in) ?: read_values(&in);
         rq_buf_done(&in.nodes);
         return r;

@@ -12,7 +12,7 @@
 
 enum { CONFIG_NODES_MAX = 32 };
 
-typedef enum config_action { CONFIG_RUN, CONFIG_CHECK, CONFIG_HELP, CONFIG_VERSION } config_action;
+typedef enum config_action { CONFIG_RUN, CONFIG_CHECK_CONFIG, CONFIG_HELP, CONFIG_VERSION } config_action;
 
 typedef enum local_reads { LOCAL_READS_AUTO, LOCAL_READS_ON, LOCAL_READS_OFF } local_reads;
 

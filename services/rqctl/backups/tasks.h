@@ -2,15 +2,7 @@
 #ifndef RQ_RQCTL_BACKUPS_TASKS_H
 #define RQ_RQCTL_BACKUPS_TASKS_H
 
-#include "task/control.h"
-
-/* backups.c */
-void control_backups(control *c, int count, char **words);
-void control_backups_now(control *c, int count, char **words);
-void control_backups_verify(control *c, int count, char **words);
-
-/* restore.c */
-void control_backups_restore(control *c, int count, char **words);
+#include "task/tasks.h"
 
 /* The message for options of these tasks that don't fit together, or NULL. */
 const char *control_misused_backups_option(const control *c, control_run run);

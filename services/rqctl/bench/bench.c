@@ -10,10 +10,10 @@
 #include "base/clock.h"
 #include "bench/histogram.h"
 #include "bench/plot.h"
-#include "bench/tasks.h"
 #include "client/core/answer_tree.h"
 #include "result_outline.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 enum { ROWS = 100000, ROWS_AT_ONCE = 5000, THREADS_MAX = 1000, SLEEPERS_MAX = 8, STACK_BYTES = 512 * 1024 };
 enum { LOOK_US = 100000 }; /* between two looks at Ctrl-C */

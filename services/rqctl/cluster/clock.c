@@ -4,8 +4,8 @@
 #include <time.h>
 
 #include "base/cleanup.h"
-#include "cluster/tasks.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 enum { DATE_BYTES = 32, SECOND_US = 1000 * 1000, AHEAD_US = 5 * SECOND_US };
 

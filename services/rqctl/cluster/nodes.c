@@ -9,9 +9,9 @@
 #include "client/commands/cluster.h"
 #include "client/show/text.h"
 #include "cluster/pod.h"
-#include "cluster/tasks.h"
 #include "setup/new_cluster.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 enum {
         LOOK_MS = 500,

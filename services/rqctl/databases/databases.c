@@ -241,6 +241,7 @@ void control_database_transactions(control *c, int count, char **words) {
                 control_done(c, "Transactions in the database %s are %s.", words[1], words[2]);
 }
 
+/* words[0] ends the route of the setting. */
 void control_database_switch(control *c, int count, char **words) {
         RQ_CLEANUP(reply_done) reply r = {0};
         char route[BODY_BYTES];

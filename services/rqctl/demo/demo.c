@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "demo/sandbox.h"
 #include "demo/shop.h"
-#include "demo/tasks.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 enum { WRITE_INTERVAL_MS = 50, PROBE_MS = 1000, REQUEST_MS = 30 * 1000, STARTUP_SECONDS = 60 };
 

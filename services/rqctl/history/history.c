@@ -1,8 +1,8 @@
 /* Whether the nodes keep their past, and having them forget it. */
 #include "base/cleanup.h"
-#include "history/tasks.h"
 #include "result_outline.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 static bool ask(control *c, const char *method, const char *path, const char *body) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};

@@ -6,7 +6,7 @@
 #include "client/session/other_databases.h"
 #include "client/show/text.h"
 #include "history/summary.h"
-#include "history/tasks.h"
+#include "task/tasks.h"
 
 enum { SHOWN_PER_DATABASE = 3 }; /* of many, unless the output is JSON */
 

@@ -11,8 +11,8 @@
 #include "client/sql/moments.h"
 #include "history/migration_point.h"
 #include "history/summary.h"
-#include "history/tasks.h"
 #include "task/reply.h"
+#include "task/tasks.h"
 
 enum { PATH_BYTES = 320, QUESTION_BYTES = 160 };
 

@@ -4,9 +4,9 @@
 #include "base/cleanup.h"
 #include "client/sql/moments.h"
 #include "history/summary.h"
-#include "history/tasks.h"
 #include "history/undo_report.h"
 #include "task/reply.h"
+#include "task/tasks.h"
 
 enum { NUMBER_BYTES = 24 };
 

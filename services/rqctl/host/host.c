@@ -11,9 +11,9 @@
 #include "base/cleanup.h"
 #include "base/sibling.h"
 #include "client/commands/cluster.h"
-#include "host/tasks.h"
 #include "task/control.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 enum { WORDS_MAX = 64, STATUS_WAIT_MS = 5000 };
 

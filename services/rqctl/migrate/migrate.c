@@ -2,8 +2,8 @@
 #include "base/cleanup.h"
 #include "client/session/target.h"
 #include "migrate/migration_job.h"
-#include "migrate/tasks.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 typedef struct migration {
         migration_run run;

@@ -12,7 +12,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "mirror/session.h"
-#include "mirror/tasks.h"
+#include "task/tasks.h"
 
 enum {
         SECOND_US         = 1000 * 1000,

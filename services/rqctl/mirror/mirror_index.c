@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "mirror/mirror_state.h"
 #include "mirror/progress_file.h"
-#include "mirror/tasks.h"
 #include "task/control.h"
+#include "task/tasks.h"
 
 enum { LOOK_MS = 2, PATIENCE_MS = 30 * 1000 };
 

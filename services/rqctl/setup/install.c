@@ -7,9 +7,9 @@
 #include "base/cleanup.h"
 #include "setup/backup_setup.h"
 #include "setup/readiness.h"
-#include "setup/tasks.h"
 #include "setup/upgrade.h"
 #include "task/reply.h"
+#include "task/tasks.h"
 
 typedef struct installation {
         control *c;

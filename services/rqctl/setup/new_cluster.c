@@ -15,8 +15,8 @@
 #include "setup/backup_plan.h"
 #include "setup/new_cluster.h"
 #include "setup/ssh.h"
-#include "setup/tasks.h"
 #include "task/control.h"
+#include "task/tasks.h"
 
 static void new_cluster_done(new_cluster *k) {
         k->nodes_ca = authority_free(k->nodes_ca);

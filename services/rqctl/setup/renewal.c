@@ -12,8 +12,8 @@
 #include "setup/authority.h"
 #include "setup/renewal_files.h"
 #include "setup/served_certificate.h"
-#include "setup/tasks.h"
 #include "task/reply.h"
+#include "task/tasks.h"
 
 #define OLD_CLIENTS_CA "clients-ca.old.pem"
 

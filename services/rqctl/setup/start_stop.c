@@ -10,8 +10,8 @@
 #include "base/clock.h"
 #include "setup/local_process.h"
 #include "setup/ssh.h"
-#include "setup/tasks.h"
 #include "task/reply.h"
+#include "task/tasks.h"
 
 enum { POLL_MS = 50, REQUEST_MS = 5000 };
 

@@ -5,8 +5,8 @@
 
 #include "base/cleanup.h"
 #include "client/show/text.h"
-#include "status/tasks.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 enum { LOOK_MS = 200 };
 

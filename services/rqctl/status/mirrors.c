@@ -1,7 +1,7 @@
 /* rqctl mirrors: lists the mirrors that the cluster has served lately. */
 #include "base/cleanup.h"
-#include "status/tasks.h"
 #include "task/reply.h"
+#include "task/tasks.h"
 
 enum { DURATION_BYTES = 48 };
 

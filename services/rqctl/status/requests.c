@@ -1,7 +1,7 @@
 /* Shows the requests that one node works on. */
 #include "base/cleanup.h"
-#include "status/tasks.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 /* Each request is a row. */
 static void show(control *c, const json_value *requests) {

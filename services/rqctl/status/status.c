@@ -12,8 +12,8 @@
 #include "status/damage.h"
 #include "status/disk_use.h"
 #include "status/replicas.h"
-#include "status/tasks.h"
 #include "task/documents.h"
+#include "task/tasks.h"
 
 enum { NODE_WAIT_MS = 3000, AGAIN_S = 2, UNENFORCED_IDS_MAX = 10, NAME_BYTES = 64 };
 

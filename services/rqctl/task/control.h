@@ -5,6 +5,7 @@
 #include "base/database_settings.h"
 #include "client/core/answer_tree.h"
 #include "client/fleet/fleet.h"
+#include "client/options/option.h"
 #include "client/session/session.h"
 #include "client/session/target.h"
 
@@ -98,7 +99,7 @@ typedef struct control {
         bench_options bench;
         fleet_options fleet;
         migrate_options migrate;
-        uint64_t checked_options; /* which were given, of those that only some tasks accept (options.c) */
+        bool has_option[OPTION_OWN_IDS_END]; /* by id: whether it was given */
 } control;
 
 /* How long a task waits for nodes or for the backup: --wait, or two minutes. */

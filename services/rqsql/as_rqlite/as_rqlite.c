@@ -511,16 +511,14 @@ static void on_cancel(int number) {
 }
 
 int as_rqlite_main(int argc, char **argv) {
-        static const struct option flags[] = { { "version", no_argument, NULL, 'v' },
-                                               { "help", no_argument, NULL, 'h' },
-                                               { 0 } };
+        static const option_row flags[] = { { .id = 'v', .name = "version" }, { .id = 'h', .name = "help" }, { 0 } };
         static shell sh;
         session *s = &sh.s;
         (void) setlocale(LC_CTYPE, "");
         opterr = 0;
         *s = (session) { .http = { .scheme = "http", .prefix = "" }, .level = "weak", .as_rqlite = true };
         (void) snprintf(sh.output_name, sizeof sh.output_name, "stdout");
-        if (connection_options(argc, argv, s, "vh", flags, take, argv) < 0)
+        if (connection_options(argc, argv, s, flags, false, take, argv) < 0)
                 return EXIT_SUCCESS; /* as there, whatever happens: scripts rely on it */
         session_write_to(s, NULL);
         (void) sigaction(SIGINT, &(struct sigaction) { .sa_handler = on_cancel }, NULL);

@@ -15,7 +15,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from rqnode import Tally
+from rqnode import HANG, Tally
 
 PROGRAMS = ("rqd", "rq-consensus", "rq-store", "rq-gateway", "rq-backup", "rq-discovery", "rq-cdc")
 PAGES = {"rqd.8", "rq-consensus.8", "rq-store.8", "rq-gateway.8", "rq-backup.8", "rq-discovery.8", "rq-cdc.8", "rqd-doctor.8", "rq-proxy.8", "rqsql.1", "rqctl.1", "rq.conf.5", "rq-auth.5"}
@@ -132,7 +132,7 @@ def check_fish(t, build):
     for name in ("rqsql", "rqctl"):
         shown = subprocess.run([os.path.join(build, "bin", name), "--help"], capture_output=True, text=True, check=False).stdout
         with open(files[name]) as f:
-            t.check(set(re.findall(r"--([a-z][a-z-]*)", shown)) == set(re.findall(r" -l ([a-z-]+)", f.read())), "%s.fish has the flags of --help" % name)
+            t.check(set(re.findall(r"--([a-z][a-z-]*)", shown)) == set(re.findall(r"^complete -c \w+(?: -s \w)? -l ([a-z-]+)", f.read(), re.M)), "%s.fish has the flags of --help" % name)
 
 
 def check_form(t, build):
@@ -189,6 +189,99 @@ def check_bash(t, build, folder):
     for words, wanted in cases:
         got, errors = bash(build, words, folder)
         t.check(got == wanted and not errors, "bash: %s offers %s, not %s %s" % (" ".join(words), sorted(got), sorted(wanted), errors))
+
+
+COMPLETIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../packaging/completion")
+FILES = {"data", "shop.db"}
+# A line, and exactly what all shells offer at its end, in a directory with FILES.
+OFFERS = [
+    ("rqctl lo", {"load", "logs"}),
+    ("rqctl --json node dr", {"drain"}),
+    ("rqctl --dir node -H db1:4001 --wait=5s clock ", {"confirm", "reset"}),
+    ("rqctl --database backup history ", {"forget", "off", "on"}),
+    ("rqctl node drain ", set()),
+    ("rqctl mirror ", {"status", "wait", *FILES}),
+    ("rqctl mirror --once sh", {"shop.db"}),
+    ("rqctl mirror status ", FILES),
+    ("rqctl access import ", FILES),
+    ("rqctl jwt-key add key ", FILES),
+    ("rqctl doctor -- -config ", FILES),
+    ("rqctl database read-only shop ", {"off", "on"}),
+    ("rqctl database transactions shop ", {"concurrent", "deferred", "immediate"}),
+    ("rqctl bench ", {"insert", "mixed", "queue", "read"}),
+    ("rqctl bench --level ", {"linearizable", "none", "strong", "weak"}),
+    ("rqctl bench --level=st", {"strong"}),
+    ("rqctl bench --seconds ", set()),
+    ("rqctl init --dir ", {"data"}),
+    ("rqctl -c ", FILES),
+    ("rqctl undo --stri", {"--strict"}),
+    ("rqsql -m ta", {"table", "tabs"}),
+    ("rqsql --init ", FILES),
+    ("rqsql --branch ", {"new"}),
+    ("rq-proxy -local-reads ", {"auto", "off", "on"}),
+    ("rq-proxy -buffer-dir ", {"data"}),
+]
+
+
+def offers_of_bash(lines, folder):
+    for line in lines:
+        program, words = line.split()[0], re.findall(r"[=:]|[^ =:]+|(?<= )$", line)
+        script = "source %s/%s.bash; COMP_WORDS=(%s) COMP_CWORD=%d; _%s; echo \"${COMPREPLY[@]}\"" % (
+            COMPLETIONS, program, " ".join("'%s'" % word for word in words), len(words) - 1, program.replace("-", "_"))
+        yield subprocess.run(["bash", "--norc", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=folder, check=False).stdout.split()
+
+
+def offers_of_fish(lines, folder):
+    """Fish also offers words that only contain the typed letters, if none begins with them."""
+    script = "".join("source %s/%s.fish; " % (COMPLETIONS, program) for program in ("rqctl", "rqsql", "rq-proxy"))
+    script += "function rqctl; end; function rqsql; end; function rq-proxy; end; " + "".join("complete -C '%s'; echo END; " % line for line in lines)
+    output = subprocess.run(["fish", "--no-config", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=folder, check=False).stdout
+    for line, part in zip(lines, output.split("END\n")):
+        offers = [offer.split("\t")[0].split("=")[-1].rstrip("/") for offer in part.splitlines()]
+        yield [offer for offer in offers if offer.startswith(re.split("[ =]", line)[-1])]
+
+
+def offers_of_zsh(lines, folder):
+    """Zsh completes only on a terminal. A widget inserts all matches into the line, and the program is a function that prints it."""
+    setup = ("fpath=(%s $fpath); autoload -Uz compinit; compinit -u -D; zstyle ':completion:*' insert true; "
+             "all() { _main_complete; compstate[insert]=all }; zle -C all complete-word all; bindkey '^I' all; "
+             "rqctl rqsql rq-proxy() { print -r -- GOT''TEN $* >>../offers }\n" % COMPLETIONS)
+    with open(os.path.join(folder, "../.zshrc"), "w") as f:
+        f.write(setup)
+    main, terminal = pty.openpty()
+    with subprocess.Popen(["zsh", "-d", "-i"], stdin=terminal, stdout=terminal, stderr=terminal, cwd=folder, start_new_session=True,
+                          env={**os.environ, "TERM": "dumb", "PS1": "READY", "ZDOTDIR": os.path.dirname(folder)}) as shell:
+        os.close(terminal)
+        for line in [*(line + "\t\n" for line in lines), "exit\n"]:
+            seen = b""
+            while b"READY" not in seen.rpartition(b"\n")[2] or (line != lines[0] + "\t\n" and b"\n" not in seen):
+                if not select.select([main], [], [], HANG)[0]:
+                    shell.kill()
+                    raise TimeoutError("zsh shows no prompt: %r" % seen)
+                seen += os.read(main, 65536)
+            os.write(main, line.encode())
+    os.close(main)
+    with open(os.path.join(folder, "../offers")) as f:
+        for line, got in zip(lines, f):
+            yield [word.split("=")[-1].rstrip("/") for word in got.split()[len(line.split(" ")) - 1:]]
+
+
+def check_offers(t, build, folder):
+    """In the real shells: OFFERS, and each word of each command in rqctl --help."""
+    os.makedirs(os.path.join(folder, "data"))
+    with open(os.path.join(folder, "shop.db"), "w"):
+        pass
+    shown = subprocess.run([os.path.join(build, "bin", "rqctl"), "--help"], capture_output=True, text=True, check=False).stdout
+    followers = {}
+    for first, second in re.findall(r"^  ([a-z][a-z-]*)(?: ([a-z][a-z-]*))?", shown, re.M):
+        followers.setdefault("rqctl ", set()).add(first)
+        if second:
+            followers.setdefault("rqctl %s " % first, set()).add(second)
+    wanted = {**followers, **dict(OFFERS)}
+    for offers_of in (offers_of_bash, offers_of_fish, offers_of_zsh):
+        got = dict(zip(wanted, offers_of(list(wanted), folder)))
+        for line, words in wanted.items():
+            t.check(line in got and set(got[line]) == words, "%s %r: %s, not %s" % (offers_of.__name__, line, got.get(line), sorted(words)))
 
 
 def check_zsh(t, build, folder):
@@ -261,6 +354,7 @@ def main():
         check_bash(t, build, os.path.join(parent, "bash"))
         os.makedirs(os.path.join(parent, "zsh"))
         check_zsh(t, build, os.path.join(parent, "zsh"))
+        check_offers(t, build, os.path.join(parent, "offers", "work"))
         check_prefix(t, build, os.path.join(parent, "prefix"))
     return t.finish()
 
