@@ -1,7 +1,7 @@
 # One target a folder; a target sees the folders it links and no others.
 add_library(rq_base STATIC base/address.c base/err.c base/assert.c base/base64.c base/bytes.c base/checksum.c base/clock.c base/condition.c base/csv_number.c base/csv_text.c base/database_settings.c base/duration.c base/edit_distance.c base/entropy.c base/folder_fault.c base/health.c base/json_text.c base/keyed_hash.c base/own_address.c base/process_limits.c base/reach.c base/rng.c base/sibling.c base/sql_begin.c base/sql_pragma.c base/sql_rollback.c base/sql_scan.c base/sql_shape.c base/sql_split.c base/sqlite_file.c base/steady_clock.c base/table.c base/table_list.c base/temporary.c base/time_text.c base/utf8.c base/whole_io.c)
 target_include_directories(rq_base PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-if(RQ_SANITIZE) # every stored byte passes through it
+if(RQ_SANITIZE OR RQ_COVERAGE) # every stored byte passes through it
   set_source_files_properties(base/checksum.c PROPERTIES COMPILE_OPTIONS -O2)
 endif()
 

@@ -1,5 +1,5 @@
 # Sourced by ./quickstart and ./check: the packages, by what needs them, and the
-# two builds. Nothing here is needed to run an installed package.
+# builds. Nothing here is needed to run an installed package.
 
 rq_packaging=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # What the build needs: a program, header or pkg-config module; its package on Debian and Ubuntu; and on Fedora.
@@ -35,6 +35,7 @@ done
 # For ./check.
 TEST_PACKAGES=(curl openssl libcmocka-dev libsqlite3-dev mold sqlite3 zstd xz-utils bzip2 procps iproute2 strace python3-venv)
 LINT_PACKAGES=(shellcheck clang-tidy-14)
+COVERAGE_PACKAGES=(gcovr)
 # For the JDBC driver and Checkstyle, unless the machine has another JDK and Maven.
 JAVA_PACKAGES=(default-jdk-headless maven)
 # For ./check --full.
@@ -230,53 +231,41 @@ build_for_distribution() {
   cmake --build "$build" >"$build/ninja.log" || { tail -n 40 "$build/ninja.log" >&2; return 1; }
 }
 
-# Configures a build, whose output is shown only if it fails, and builds the targets behind "--", with ninja's own progress.
-build_in() {
-  local folder=$1 options=() log
+# Configures and builds a preset of CMakePresets.json. Further options of CMake may follow, and targets after "--".
+# The output of configuring is shown only if it fails.
+build_preset() {
+  local preset=$1 options=() log
   shift
   while [ $# -gt 0 ] && [ "$1" != -- ]; do options+=("$1"); shift; done
   shift || true
   log=$(mktemp)
   # -U: a directory from before a version change would keep the old version.
-  cmake -G Ninja -S . -B "$folder" -URQ_VERSION -URQ_READERS_SINCE -DRQ_SQLITE_HASTY=ON ${CFLAGS+"-DCMAKE_C_FLAGS=$CFLAGS"} "${options[@]}" >"$log" 2>&1 || { cat "$log" >&2; rm -f "$log"; return 1; }
+  cmake --preset "$preset" -URQ_VERSION -URQ_READERS_SINCE ${CFLAGS+"-DCMAKE_C_FLAGS=$CFLAGS"} "${options[@]}" >"$log" 2>&1 || { cat "$log" >&2; rm -f "$log"; return 1; }
   rm -f "$log"
-  cmake --build "$folder" ${1:+--target "$@"}
+  cmake --build --preset "$preset" ${1:+--target "$@"}
 }
 
 # Afterwards, even after a failure or Ctrl-C, the directory is configured for a fully optimized SQLite: a build by hand must not inherit -O1.
 build_programs() (
   trap 'cmake -S . -B build -DRQ_SQLITE_HASTY=OFF >/dev/null 2>&1 || true' EXIT
-  build_in build -DCMAKE_BUILD_TYPE="$1" -DRQ_SQLITE_TRAINED=OFF -DRQ_LIBSYSTEMD=ON
+  build_preset "$1" -DRQ_SQLITE_HASTY=ON
 )
 
-build_release() { build_programs Release; }
+build_release() { build_programs default; }
 
 # For ./quickstart. An optimized build is kept, because changing the type would recompile everything.
 build_quickly() {
   if grep -qs '^CMAKE_BUILD_TYPE:.*=Release$' build/CMakeCache.txt; then
     build_release
   else
-    build_programs Quick && echo "This build is only lightly optimized. For benchmarks and production, use the packages (docs/install.md)." >&2
+    build_programs quickstart && echo "This build is only lightly optimized. For benchmarks and production, use the packages (docs/install.md)." >&2
   fi
 }
 
-# With tests, assertions of the sanitizers, and line numbers. Full debug information takes a fifth longer to compile.
-build_checked() {
-  build_in build-check -DCMAKE_BUILD_TYPE=Debug -DCMAKE_C_FLAGS_DEBUG="${RQ_DEBUG_FLAGS:--g1}" -DRQ_TESTS=ON -DRQ_WERROR=ON -DRQ_SANITIZE=address,undefined
-}
+build_checked() { build_preset check ${RQ_DEBUG_FLAGS:+"-DCMAKE_C_FLAGS_DEBUG=$RQ_DEBUG_FLAGS"}; }
 
-# The store's unit tests under ThreadSanitizer, which cannot be combined with the other sanitizers.
-# -Wno-tsan: it ignores fences, which can only add reports.
-build_threads() {
-  local tests=(tests/unit/store/test_*.c)
-  tests=("${tests[@]/#tests\/unit\/store\//store_}")
-  build_in build-threads -DCMAKE_BUILD_TYPE=Debug "-DCMAKE_C_FLAGS_DEBUG=-g1 -O1 -Wno-tsan" -DRQ_TESTS=ON -DRQ_SANITIZE=thread -- rq-store "${tests[@]%.c}"
-}
-
-# The simulator alone, optimised: it is to try as many seeds as it can.
-build_simulator() {
-  build_in build-sim -DCMAKE_BUILD_TYPE=RelWithDebInfo -DRQ_TESTS=ON -DRQ_WERROR=ON -- rq-sim
-}
+# Some tests run programs as another user.
+reset_coverage() { rm -rf build-coverage/counters && mkdir -m 777 build-coverage/counters; }
 
 # Installs a requirements file into a virtual environment (default: .venv). It pins every dependency, so pip needs no network if all are there.
 prepare_venv() {

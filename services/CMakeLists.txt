@@ -1,7 +1,10 @@
+add_custom_target(programs) # all of them, without the tests
+
 # A program. In the one file it is a library, whose main() is named after it: rq_store_main() for rq-store.
 function(rq_add_program name)
   if(NOT RQ_ONE_FILE)
     add_executable(${name} ${ARGN})
+    add_dependencies(programs ${name})
     return()
   endif()
   add_library(${name} STATIC ${ARGN})

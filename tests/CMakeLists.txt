@@ -2,14 +2,22 @@
 # the sources. A service's sources are a library (rq_<service>_parts) that its
 # tests link.
 find_library(CMOCKA_LIBRARY cmocka REQUIRED)
+# `ctest -L unit` selects the tests of this directory and of sim/, without the suites.
+set_directory_properties(PROPERTIES LABELS unit)
+if(RQ_COVERAGE)
+  add_compile_options(-fno-profile-arcs -fno-test-coverage)
+endif()
 
+# Also defines a target for all of them, such as common_base_tests.
 function(rq_unit_tests folder golden)
+  string(REPLACE "/" "_" prefix ${folder})
+  add_custom_target(${prefix}_tests)
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${folder}/test_*.c)
   foreach(source ${sources})
     get_filename_component(name ${source} NAME_WE)
-    string(REPLACE "/" "_" prefix ${folder})
     set(target ${prefix}_${name})
     add_executable(${target} ${source})
+    add_dependencies(${prefix}_tests ${target})
     target_link_libraries(${target} PRIVATE ${ARGN} ${CMOCKA_LIBRARY} Threads::Threads)
     target_include_directories(${target} PRIVATE unit)
     target_compile_options(${target} PRIVATE -fno-sanitize=undefined) # of tests: it takes as long as all else, and looks at no source of ours
@@ -145,6 +153,9 @@ add_library(slow_sync OBJECT bench/slow_sync.c)
 add_executable(bench_link bench/bench_link.c)
 target_link_libraries(bench_link PRIVATE rq_consensus_peer rq_test_certificates)
 set_target_properties(bench_link PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
+add_library(coverage_counters OBJECT coverage/counters.c) # here it meets our warnings and linters
+target_compile_definitions(coverage_counters PRIVATE RQ_COUNTERS_DIR="")
 
 add_subdirectory(sim)
 

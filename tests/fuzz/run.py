@@ -24,10 +24,7 @@ MAX_LEN = {"database_header": 256, "consensus_raft": 512, "json_body": 8192, "ht
 def build(folder, hasty):
     if shutil.which("clang") is None:
         sys.exit("clang is needed (packages clang, libclang-rt-dev)")
-    subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", folder, "-DRQ_TESTS=ON", "-DRQ_FUZZ=ON", "-DRQ_SQLITE_HASTY=ON",
-                    "-DCMAKE_C_FLAGS_RELWITHDEBINFO=-O%d -gline-tables-only -DNDEBUG" % (not hasty),    # compiles sooner, and a report still has its lines
-                    "-DRQ_SQLITE_COMPILER=" + (shutil.which("cc") or "clang")],
-                   check=True, stdout=subprocess.DEVNULL, env={**os.environ, "CC": "clang"})
+    subprocess.run(["cmake", "--preset", "fuzz-unoptimized" if hasty else "fuzz", "-B", folder], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
     done = subprocess.run(["ninja", "-C", folder, "fuzzers"], capture_output=True, text=True, check=False)
     if done.returncode != 0:
         sys.exit(done.stdout[-8000:] + done.stderr)

@@ -48,12 +48,12 @@ def compiler_flags(work, tally):
         tally.check(last(ours, "-O") == level and "-D_FORTIFY_SOURCE=2" in ours and ("lightly optimized" in text) == (level == "-Og"), "%s: %s %s" % (step, ours, text))
         tally.check(last(flags(build)[1], "-O") == "-O2", "a build by hand inherits -O1")
 
-    code, text = shell("build_in build -DRQ_WERROR=ON -- help", work, CFLAGS="-Os -DUSERS_OWN -Wp,-D_FORTIFY_SOURCE=3")
+    code, text = shell("build_preset default -DRQ_WERROR=ON -- help", work, CFLAGS="-Os -DUSERS_OWN -Wp,-D_FORTIFY_SOURCE=3")
     tally.check(code == 0 and "-Werror" in flags(build)[0], "RQ_WERROR: " + text[-500:])
     for words in flags(build):
         tally.check(last(words, "-O") == "-Os" and "-DUSERS_OWN" in words and [w for w in words if "FORTIFY" in w] == ["-Wp,-D_FORTIFY_SOURCE=3"], "CFLAGS: %s" % words)
 
-    code, text = shell("build_in build -- help", work, CFLAGS="-O2 -ffast-math")
+    code, text = shell("build_preset default -- help", work, CFLAGS="-O2 -ffast-math")
     tally.check(code != 0 and "-ffast-math changes floating-point results" in text, "-ffast-math is accepted: " + text[-500:])
 
 

@@ -10,6 +10,8 @@ from job import ROOT, Job
 TIERS = ("quick", "default", "full", "long")    # each includes the suites of those before it
 # The build under test, which suites call "programs", and its directory.
 PROGRAMS = {"quick": ("checked", "build-check"), "default": ("quickstart", "build"), "full": ("release", "build-package"), "long": ("release", "build-package")}
+CHECKED = ("checked", "build-check")    # the build with the unit tests
+COVERAGE = "build-coverage"
 ONE_FILE = "build-package/one-file/links/rqd"    # made by the build "one file"
 LONG_LIMIT_SECONDS = 4 * 3600
 REST = "rest"    # the part of --long that has the suites without a key `part`. They run as with --full
@@ -20,6 +22,8 @@ class Selection(NamedTuple):
     names: list[str]
     seed: int
     part: str | None = None     # of --long
+    build: str | None = None    # a finished build with the unit tests, which replaces the tier's builds
+    coverage: bool = False
 
     @property
     def is_thorough(self) -> bool:
@@ -38,6 +42,13 @@ class Selection(NamedTuple):
     @property
     def times_tier(self) -> str:
         return "default" if self.is_sampled else self.reach
+
+    @property
+    def builds(self) -> tuple[tuple[str | None, str], tuple[str | None, str]]:
+        """The name, if it must be built, and the directory of the programs under test. Then those of the unit tests."""
+        if self.coverage:
+            return ("programs with coverage", COVERAGE), ("unit tests with coverage", COVERAGE)
+        return ((None, self.build), (None, self.build)) if self.build else (PROGRAMS[self.tier], CHECKED)
 
     def reaches(self, row: dict[str, Any]) -> bool:
         return TIERS.index(row.get("tier", "default")) <= TIERS.index(self.reach) and self.part in (None, row.get("part", REST))
@@ -74,18 +85,26 @@ def one_file_forms(row: dict[str, Any]) -> list[dict[str, Any]]:
                     "needs": ["one file" if name == "programs" else name for name in row.get("needs", ["programs", "packages"])]}]
 
 
+def threads_form(row: dict[str, Any]) -> dict[str, Any]:
+    """The suite's run under ThreadSanitizer, which --long does not extend."""
+    needs = ["programs under ThreadSanitizer" if name == "programs" else name for name in row.get("needs", ["programs", "packages"])]
+    return {"name": row["name"] + " (ThreadSanitizer)", "tier": "full", "needs": needs,
+            "run": "tests/runner/races.py env -u RQ_TEST_TIMED %s %s" % (row["run"].replace("{rqd}", "build-threads/bin/rqd"), row["threads"])}
+
+
 def read_suites() -> dict[str, Any]:
     with open(ROOT / "tests/suites.toml", "rb") as f:
         table = tomllib.load(f)
     one_file = [form for row in table["suite"] for form in one_file_forms(row)]
-    table["suite"] += [form(row) for key, form in (("named", named_form), ("proxy", proxy_form)) for row in table["suite"] if key in row] + one_file
+    table["suite"] += [form(row) for key, form in (("named", named_form), ("proxy", proxy_form), ("threads", threads_form))
+                       for row in table["suite"] if key in row] + one_file
     table["suite"] = [form for row in table["suite"] for form in (guide_forms(row) if "plain" in row else [row])]
     return table
 
 
 def is_named(row: dict[str, Any], name: str) -> bool:
-    """The one file takes minutes to build, so a name must ask for it."""
-    return name in row["name"].lower() and ("one file" in name or not row["name"].endswith(" (one file)"))
+    """These forms take minutes to build, so a name must ask for them."""
+    return name in row["name"].lower() and all(form in name for form in ("one file", "threadsanitizer") if row["name"].lower().endswith(" (%s)" % form))
 
 
 def command_of(row: dict[str, Any], wanted: Selection) -> str:
@@ -97,7 +116,7 @@ def command_of(row: dict[str, Any], wanted: Selection) -> str:
 def jobs_for(table: dict[str, Any], wanted: Selection) -> list[Job]:
     """The selected suites, and the builds that they need."""
     known = times.read()
-    programs, directory = PROGRAMS[wanted.tier]
+    (programs, directory), (unit_tests, unit_directory) = wanted.builds
     jobs = []
 
     def add(row: dict[str, Any], command: list[str], needs: list[str], is_suite: bool) -> None:
@@ -111,10 +130,14 @@ def jobs_for(table: dict[str, Any], wanted: Selection) -> list[Job]:
         jobs.append(job)
 
     for row in table["suite"]:
+        command = command_of(row, wanted)
+        if wanted.coverage and "{rqd}" not in command and "{unit}" not in command:
+            continue
         if wanted.reaches(row) and (not wanted.names or any(is_named(row, name.lower()) for name in wanted.names)):
-            words = shlex.split(command_of(row, wanted).format(rqd=directory + "/bin/rqd", seed=wanted.seed))
+            words = [word.format(rqd=directory + "/bin/rqd", unit=unit_directory, seed=wanted.seed) for word in shlex.split(command)]
             needs = row.get("needs", ["programs", "packages"]) + ([] if wanted.is_sampled else row.get("whole_needs", []))
-            add(row, ["python3", *words] if words[0].endswith(".py") else words, [programs if name == "programs" else name for name in needs], True)
+            needs = [{"programs": programs, "unit programs": unit_tests}.get(name, name) for name in needs]
+            add(row, ["python3", *words] if words[0].endswith(".py") else words, [name for name in needs if name], True)
     builds = {row["name"]: row for row in table["build"]}
     for job in jobs:    # grows meanwhile
         for name in job.needs:

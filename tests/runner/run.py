@@ -19,6 +19,7 @@ from job import LOGS, ROOT, SKIP, Job
 from schedule import Run
 
 FIXED_SEED = 1
+SKIPPED_CODE = 77    # of --job
 
 
 def report(run: Run) -> int:
@@ -35,6 +36,16 @@ def report(run: Run) -> int:
     passed, failed, skipped = (sum(v[i] for v in verdicts) for i in range(3))
     print("%d passed, %d failed, %d skipped" % (passed, failed, skipped))
     return int(failed > 0)
+
+
+def run_one(job: Job) -> int:
+    """For ctest, which has run the builds that the job needs."""
+    job.needs = []
+    print("Command: " + shlex.join(job.command), flush=True)
+    Run([job], machine.cores(), machine.has_network_namespaces()).all()
+    assert job.verdict is not None
+    print(job.output())
+    return {"FAILED": 1, "skipped": SKIPPED_CODE, "ok": 0}[job.verdict.word]
 
 
 def name_the_rest(table: dict[str, Any]) -> None:
@@ -68,7 +79,7 @@ def set_environment(wanted: plan.Selection, cores: int) -> None:
     # handle_segv=2: cmocka's signal handler would hide the stack trace.
     os.environ.update(ASAN_OPTIONS="abort_on_error=1:handle_segv=2", UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1",
                       CMAKE_BUILD_PARALLEL_LEVEL=str(cores), RQ_TEST_CORES=str(cores), PYTHONHASHSEED=str(wanted.seed % (1 << 32)))
-    if wanted.is_thorough:
+    if wanted.is_thorough and not wanted.coverage:
         os.environ["RQ_TEST_TIMED"] = "1"
     if wanted.tier != "long":
         compile_hastily()
@@ -87,14 +98,18 @@ def parse(words: list[str]) -> tuple[plan.Selection, argparse.Namespace]:
     parts = plan.read_suites()["parts"]
     parser.add_argument("--part", choices=parts, metavar="PART", help="with --long, only one part, which takes at most about an hour: " + "; ".join("%s (%s)" % item for item in parts.items()))
     parser.add_argument("--seed", type=int, help="the seed of random tests (default: %d; with --full or --long, a new one each time)" % FIXED_SEED)
+    builds = parser.add_mutually_exclusive_group()
+    builds.add_argument("--coverage", action="store_true", help="run the suites on a build with gcov's counters, and report the coverage of each service")
+    builds.add_argument("--build", metavar="DIR", type=os.path.abspath, help="test this finished build, made with BUILD_TESTING=ON, instead of the tier's")
+    parser.add_argument("--job", metavar="NAME", help="run exactly this suite or build of the tier, without the builds that it needs, as ctest does")
     parser.add_argument("--list", action="store_true", help="name the suites, and run none")
     parser.add_argument("--write-times", action="store_true", help="record the times of this run in tests/runner/times.tsv")
     args = parser.parse_args(words)
-    if args.write_times and args.tier == "quick":
-        parser.error("--write-times does not record --quick")
+    if args.write_times and (args.tier == "quick" or args.coverage or args.build or args.job):
+        parser.error("--write-times does not record --quick, --coverage, --build or --job")
     if args.part and args.tier != "long":
         parser.error("--part needs --long")
-    wanted = plan.Selection(args.tier, args.names, args.seed, args.part)
+    wanted = plan.Selection(args.tier, args.names, args.seed, args.part, args.build, args.coverage)
     if args.seed is None:
         wanted = wanted._replace(seed=secrets.randbelow(1 << 31) if wanted.is_thorough else FIXED_SEED)
     return wanted, args
@@ -116,14 +131,17 @@ def main() -> int:
     suites = [job.name for job in jobs if job.is_suite]
     for name in wanted.names:
         if not any(name.lower() in suite.lower() for suite in suites):
-            sys.exit("./check: " + why_unmatched(table, name, wanted.part))
+            is_uncounted = wanted.coverage and plan.jobs_for(table, wanted._replace(names=[name], coverage=False))
+            sys.exit("./check: " + ('--coverage omits "%s": it does not run the build under test.' % name if is_uncounted else why_unmatched(table, name, wanted.part)))
     if args.list:
         print("\n".join(suites))
         return 0
     LOGS.mkdir(parents=True, exist_ok=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    set_environment(wanted, machine.cores())
+    if args.job:
+        return run_one(next((job for job in jobs if job.name == args.job), None) or sys.exit('./check: this tier has no suite or build "%s".' % args.job))
     run = Run(jobs, machine.cores(), machine.has_network_namespaces())
-    set_environment(wanted, run.cores)
     print("Suites: %d, seed: %d, cores: %d, about %d min" % (len(suites), wanted.seed, run.cores, max(1, run.minutes_left())), flush=True)
     if not run.namespaces:
         print("Network namespaces are not available, so the suites share this machine's loopback interface.", flush=True)
@@ -133,7 +151,9 @@ def main() -> int:
     print()
     if wanted.reach == "default":
         name_the_rest(table)
-    return report(run)
+    sys.stdout.flush()
+    is_unreported = wanted.coverage and subprocess.run([sys.executable, ROOT / "tests/coverage/report.py"], check=False).returncode != 0
+    return report(run) or int(is_unreported)
 
 
 if __name__ == "__main__":

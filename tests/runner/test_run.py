@@ -19,7 +19,7 @@ from schedule import Run
 
 GOOD = "echo 1 passed, 0 failed"
 BAD = "echo FAIL the jar is empty; echo 0 passed, 1 failed; exit 1"
-TABLE = {"build": [{"name": name, "run": "true"} for name in ("checked", "quickstart", "release", "old lids")],
+TABLE = {"build": [{"name": name, "run": "true"} for name in ("checked", "quickstart", "release", "old lids", "programs with coverage")],
          "suite": [{"name": "jars", "tier": "quick", "run": "jars {rqd}", "sample": "few", "long": "jars forever", "part": "faults", "needs": ["programs"], "whole_needs": ["old lids"]},
                    {"name": "cups", "run": "cups", "needs": []},
                    {"name": "pots", "tier": "full", "run": "pots", "needs": []},
@@ -43,6 +43,8 @@ def tiers():
                           ("--full", "jars build-package/bin/rqd, cups, pots, release, old lids"),
                           ("--long", "jars forever, cups, pots, vats, release, old lids"),
                           ("JAR pots vats", "jars build/bin/rqd, pots, quickstart, old lids"),
+                          ("--coverage", "jars build-coverage/bin/rqd few, programs with coverage"),
+                          ("--build /own", "jars /own/bin/rqd few, cups"),
                           ("--long vats", "vats"),
                           ("--long --part faults", "jars forever, release, old lids"),
                           ("--long --part rest", "cups, pots, vats")):
@@ -72,7 +74,7 @@ def named_forms():
 def real_table():
     table = plan.read_suites()
     rows = table["build"] + table["suite"]
-    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "proxy", "plain", "one_file", "long", "part", "needs", "whole_needs", "parallel",
+    unknown = {key for row in rows for key in row} - {"name", "tier", "run", "sample", "named", "proxy", "plain", "one_file", "threads", "long", "part", "needs", "whole_needs", "parallel",
                                                       "background", "alone", "fills", "apart", "outside"}
     expect("suites.toml has only known keys", not unknown, unknown)
     expect("names are unique", len({row["name"] for row in rows}) == len(rows), len(rows))
@@ -161,6 +163,13 @@ def verdicts(directory):
     check("a linter's skips count", "echo 5 passed, 0 failed, 2 skipped", 0, "jars: SKIP 2", "\n0 passed, 0 failed, 2 skipped", apart=True)
 
 
+def single_jobs():
+    for script, wanted in ((GOOD, 0), (BAD, 1), ("true", 1), ("echo SKIP no jam; echo 0 passed, 0 failed", run.SKIPPED_CODE)):
+        with contextlib.redirect_stdout(io.StringIO()):
+            found = run.run_one(job.Job({"name": "jars"}, ["sh", "-c", script], ["lids"], times.UNKNOWN, True))
+        expect("the exit code of --job for: " + script, found == wanted, found)
+
+
 def orphans():
     """The suite kills its runner. The pipe closes only when the suite has ended, too."""
     suite = "kill -9 $0; exec sleep 300"
@@ -181,6 +190,7 @@ def main():
         background()
         quotas(job.LOGS)
         verdicts(job.LOGS)
+        single_jobs()
     print("%d passed, %d failed" % (sum(results), len(results) - sum(results)))
     return int(not all(results))
 
