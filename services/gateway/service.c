@@ -229,6 +229,10 @@ gateway *gateway_free(gateway *gw) {
                 return NULL;
         gw->stopping = true;
         (void) http_server_free(gw->http); /* gives up every exchange of a client */
+        /* Closing a link ends the requests that wait on it, so their parts must still exist. */
+        gw->consensus = ipc_connector_free(gw->consensus);
+        gw->store = ipc_connector_free(gw->store);
+        gw->backup = ipc_connector_free(gw->backup);
         queue_done(gw);
         write_locks_done(gw);
         size_trials_done(gw);
@@ -241,9 +245,6 @@ gateway *gateway_free(gateway *gw) {
         gw->named = named_sessions_free(gw->named);
         (void) rq_tls_watch_free(gw->tls_watch);
         (void) rq_tls_free(gw->tls);
-        gw->consensus = ipc_connector_free(gw->consensus);
-        gw->store = ipc_connector_free(gw->store);
-        gw->backup = ipc_connector_free(gw->backup);
         exchange_pool_done(&gw->exchanges);
         gw->parser = rq_background_free(gw->parser);
         gw->idle_transactions = idle_transactions_free(gw->idle_transactions);
