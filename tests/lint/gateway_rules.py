@@ -4,7 +4,10 @@ import pathlib
 import re
 from collections.abc import Iterator
 
+from consensus_rules import KERNEL_CALLS
+
 TOP_FILES_MAX = 10
+BEHIND_PORTS = ("cluster", "session", "core")
 DEFINITION = re.compile(r"^(?!static|typedef|extern)[a-z][\w *]*?\b(\w+)(?:\([^;{]*\) \{| = )", re.M)
 
 
@@ -38,8 +41,14 @@ def refusals_without_code(top: pathlib.Path) -> Iterator[str]:
             yield f"{path}:{text.count(chr(10), 0, empty.start()) + 1}: a refusal needs api_refuse()"
 
 
+def kernel_calls(top: pathlib.Path) -> Iterator[str]:
+    for path in sorted(path for layer in BEHIND_PORTS for path in (top / layer).rglob("*.[ch]")):
+        if call := re.search(rf"(?<![\w.>])({KERNEL_CALLS}|recv|send|sendmsg|event_new|time)\(", code_of(path)):
+            yield f"{path}: calls {call[1]}(): use a port, since the simulator cannot replace the kernel"
+
+
 def problems(top: pathlib.Path, layers: list[str]) -> list[str]:
     """layers: the directories, from top to bottom."""
     count = sum(path.is_file() for path in top.iterdir())
     crowded = [f"{top}: {count} files, at most {TOP_FILES_MAX}: put a new one into its layer"] if count > TOP_FILES_MAX else []
-    return [*crowded, *upward_uses(top, layers), *refusals_without_code(top)]
+    return [*crowded, *upward_uses(top, layers), *refusals_without_code(top), *kernel_calls(top)]

@@ -93,8 +93,8 @@ bool check_progress(world *w) {
                 check_requests_at_end(w);
                 return true; /* too few are left: safety was all that could be asked */
         }
-        if (!operator_has_finished(w) || !sites_are_enrolled(w) || !one_leader(w) || !served(w) ||
-            !(w->faults.quiet || healed(w)))
+        if (!operator_has_finished(w) || !sites_are_enrolled(w) || !one_leader(w) ||
+            !(world_has_gateways(w) ? gateways_advance(w) : served(w)) || !(w->faults.quiet || healed(w)))
                 return false;
         w->faults.quiet = true; /* clients ask no more */
         if (!settled(w))

@@ -36,6 +36,20 @@ typedef enum event_type {
         EVENT_OPERATOR,
         EVENT_REPAIR,   /* repairs.h */
         EVENT_JUMP,     /* jumps.h */
+
+        /* The rest belongs to gateway mode. */
+        EVENT_GATEWAY_START,
+        EVENT_GATEWAY_TASKS,
+        EVENT_GATEWAY_TIMER,
+        EVENT_CHANNEL,  /* one end can read */
+        EVENT_SOCKET,   /* the gateway's end is ready */
+        EVENT_RESPONSE, /* the client's end is */
+        EVENT_JOB,      /* a client begins one */
+        EVENT_CONTINUE,
+        EVENT_IMPATIENCE,
+        EVENT_CALL_OVERDUE,
+        EVENT_SERVICE_FAULT,
+        EVENT_STORE_EXIT,
 } event_type;
 
 typedef struct event {

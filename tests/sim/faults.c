@@ -110,8 +110,7 @@ static fault choose(world *w) {
         return (fault) i;
 }
 
-/* The leader, or anybody. */
-static sim_node *victim(world *w) {
+sim_node *faults_victim(world *w) {
         if (world_chance(w, 400))
                 for (unsigned i = 0; i < w->node_count; i++)
                         if (w->nodes[i]->up && w->nodes[i]->seen_role == RAFT_LEADER)
@@ -164,20 +163,29 @@ static void isolate(world *w, const sim_node *n) {
         }
 }
 
+uint64_t faults_downtime_us(world *w) { return w->healed ? 1000 : short_or_long(w, w->faults.down_us); }
+
 void faults_die(world *w, sim_node *n, node_death how) {
         node_die(w, n, how);
-        node_start_later(w, n, w->healed ? 1000 : short_or_long(w, w->faults.down_us));
+        node_start_later(w, n, faults_downtime_us(w));
         if (how == NODE_POWER_CUT && !n->store.up)
-                world_plan(w, w->healed ? 1000 : short_or_long(w, w->faults.down_us),
+                world_plan(w, faults_downtime_us(w),
                            (event) { .type = EVENT_STORE_START, .node = (uint8_t) n->number });
 }
 
-static void store_killed(world *w, sim_node *n) {
+void faults_kill_store(world *w, sim_node *n) {
         if (!n->store.up)
                 return;
         store_die(w, n, false);
         world_plan(w, short_or_long(w, w->faults.down_us), (event) { .type = EVENT_STORE_START,
                 .node = (uint8_t) n->number });
+}
+
+void faults_kill_gateway(world *w, sim_node *n) {
+        if (n->process.service == NULL)
+                return;
+        process_kill(w, n);
+        process_start_later(w, n, faults_downtime_us(w));
 }
 
 bool faults_stores_are_whole(const world *w) {
@@ -219,7 +227,7 @@ static void wipe_store(world *w, sim_node *n) {
         if (w->tuning.witness && !other_gets_as_far(w, n))
                 return;
         if (n->store.up)
-                store_killed(w, n);
+                faults_kill_store(w, n);
         store_wipe(w, n);
 }
 
@@ -368,7 +376,7 @@ static void configure(world *w) {
 }
 
 static void inflict(world *w, fault kind) {
-        sim_node *n = victim(w);
+        sim_node *n = faults_victim(w);
         w->faults.count[kind]++;
         world_trace(w, (trace_record) { .event = TRACE_FAULT, .node = (uint8_t) n->number, .peer = TRACE_NOBODY,
                 .note = names[kind] });
@@ -397,7 +405,7 @@ static void inflict(world *w, fault kind) {
                         kind); break;
         case FAULT_ROT: rot(w, n); break;
         case FAULT_WIPE: faults_wipe(w, n); break;
-        case FAULT_STORE_KILL: store_killed(w, n); break;
+        case FAULT_STORE_KILL: faults_kill_store(w, n); break;
         case FAULT_GATEWAY_GONE:
                 if (n->up) {
                         clients_gateway_gone(w, n);
@@ -444,7 +452,7 @@ void faults_heal(world *w) {
                         net_set_cut(w, i, k, false);
                 disk_set_full(n->disk, false);
                 port_writer_space_is_back(n);
-                n->effects_left = UINT32_MAX;
+                n->effects_left = n->process.effects_left = UINT32_MAX;
                 if (n->up)
                         node_parts(n)->node->o.config.log_held_bytes = UINT64_MAX; /* as at its next start */
                 if (!n->up)

@@ -38,6 +38,10 @@ void faults_on_heal_disk(world *w, const event *e);
 void faults_heal(world *w);
 /* The node dies, and starts again after a while. */
 void faults_die(world *w, sim_node *n, node_death how);
+void faults_kill_store(world *w, sim_node *n);   /* likewise */
+void faults_kill_gateway(world *w, sim_node *n); /* likewise, in gateway mode */
+uint64_t faults_downtime_us(world *w);
+sim_node *faults_victim(world *w);               /* the leader, or any node */
 void faults_transfer(world *w, sim_node *n, raft_id to); /* of leadership; 0: to any voter */
 /* Breaks no node more than the rest can bear. */
 bool faults_may_break(const world *w);

@@ -19,7 +19,7 @@ typedef struct options {
 } options;
 
 static const char *const mode_names[] = { [WORLD_CALM] = "calm", [WORLD_FAULTS] = "faults", [WORLD_WILD] = "wild",
-        [WORLD_DUEL] = "duel", [WORLD_LIFE] = "life", [WORLD_REPAIR] = "repair" };
+        [WORLD_DUEL] = "duel", [WORLD_LIFE] = "life", [WORLD_REPAIR] = "repair", [WORLD_GATEWAY] = "gateway" };
 
 /* Of the seed that is running: for the report when an assertion fails. */
 static world_options current;
@@ -45,7 +45,7 @@ static void on_crash(int number) {
 static int usage(void) {
         (void) fprintf(stderr,
                        "usage: rq-sim [--seed N | --seeds A-B | --forever [--from N]] [--mode "
-                       "faults|wild|duel|life|repair|calm|all]\n"
+                       "faults|wild|duel|life|repair|gateway|calm|all]\n"
                        "              [--nodes 3|5|random] [--steps N] [--seconds N] [--trace] [--twice]\n"
                        "              [--last LINES]\n");
         return 2;
@@ -61,7 +61,7 @@ static bool parse_number(const char *text, uint64_t *ret_value) {
 
 static bool parse_mode(const char *text, options *o) {
         o->all_modes = text != NULL && strcmp(text, "all") == 0;
-        for (int i = WORLD_CALM; i <= WORLD_REPAIR && text != NULL; i++)
+        for (int i = WORLD_CALM; i <= WORLD_GATEWAY && text != NULL; i++)
                 if (strcmp(text, mode_names[i]) == 0) {
                         o->world.mode = (world_mode) i;
                         return true;
@@ -164,6 +164,7 @@ typedef struct totals { uint64_t seeds, steps, virtual_us, leaders, messages, wr
         restarts, installs, rebases, with_snapshots, set_aside, witnesses, witness_terms;
         uint64_t operations[OPERATIONS_COUNT];
         uint64_t jumps, repaired, wrong_copies, confirmed;
+        uint64_t calls[CALL_UNKNOWN + 1], conflicts;
 } totals;
 
 static void print_totals(const totals *t, double seconds) {
@@ -181,12 +182,18 @@ static void print_totals(const totals *t, double seconds) {
                 (void) printf("%s%s %" PRIu64, i == 0 ? "operations: " : ", ", operations[i].name, t->operations[i]);
         (void) printf("\nrepairs: %" PRIu64 ", from a wrong source %" PRIu64 ", confirmed %" PRIu64
                       "; index jumps: %" PRIu64 "\n", t->repaired, t->wrong_copies, t->confirmed, t->jumps);
+        (void) printf("HTTP requests: %" PRIu64 " succeeded, %" PRIu64 " refused (%" PRIu64 " conflicts), %" PRIu64
+                      " with a lost result, %" PRIu64 " with an unknown outcome\n", t->calls[CALL_SUCCEEDED],
+                      t->calls[CALL_REFUSED], t->conflicts, t->calls[CALL_RESULT_LOST], t->calls[CALL_UNKNOWN]);
         (void) fflush(stdout);
 }
 
 static void count(totals *t, const world_result *r) {
         for (int i = 0; i < OPERATIONS_COUNT; i++)
                 t->operations[i] += r->operations[i];
+        for (int i = 0; i <= CALL_UNKNOWN; i++)
+                t->calls[i] += r->calls[i];
+        t->conflicts += r->conflicts;
         t->seeds++;
         t->steps += r->steps;
         t->virtual_us += r->virtual_us;

@@ -104,6 +104,8 @@ def main():
             print("0 passed, 1 failed")
             return 1
         killed, seed, checker, taken = hunt(tree, 20, options.from_seed or 1)
+        if not killed:
+            killed, seed, checker, taken = hunt(tree, 10, options.from_seed or 1, ["--mode", "gateway"])
         print(f"| (none) | {'seed ' + seed + ': ' + checker if killed else 'nothing found'} | {taken:.0f} s |", flush=True)
         if killed:
             print("0 passed, 1 failed")

@@ -10,7 +10,9 @@ mkdir -p "$out"
 first=$(date +%s)000000
 pids=()
 for core in $(seq "$(nproc)"); do
-  "$build/bin/rq-sim" --forever --from $((first + core * 10000000)) --mode all >"$out/$core.log" 2>&1 &
+  mode=all
+  ((core % 4 == 2)) && mode=gateway
+  "$build/bin/rq-sim" --forever --from $((first + core * 10000000)) --mode "$mode" >"$out/$core.log" 2>&1 &
   pids+=($!)
 done
 trap 'kill "${pids[@]}" 2>/dev/null; wait; tail -n 1 "$out"/*.log; exit 0' INT TERM

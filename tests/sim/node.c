@@ -121,6 +121,7 @@ void node_die(world *w, sim_node *n, node_death how) {
                 return;
         disk_power_cut(n->disk);
         store_die(w, n, true);
+        faults_kill_gateway(w, n);
 }
 
 void node_stop(world *w, sim_node *n) {
@@ -146,7 +147,7 @@ static bool changes_directory(const sim_node *n) {
 }
 
 void node_enter(world *w, sim_node *n) {
-        rq_assert(current == NULL);
+        rq_assert(current == NULL && process_current() == NULL);
         current = n;
         if (!w->healed && w->faults.weights[FAULT_KILL_IN_TURN] > 0 && world_chance(w, changes_directory(n) ? 250 : 20))
                 disk_die_after(n->disk, 1 + (uint32_t) world_random(w, world_chance(w, 500) ? 8 : INSTALL_EFFECTS));
@@ -181,7 +182,7 @@ void node_leave(world *w, sim_node *n) {
         if (!node_runs(n))
                 n->disturbed_us = w->now_us;
         port_writer_plan(w, n);
-        port_loop_plan(w, n);
+        port_loop_plan(w, n->loop);
 }
 
 /* --- the process starts ----------------------------------------------------- */
@@ -230,7 +231,7 @@ void node_start(world *w, sim_node *n) {
         n->level = n->installed_level;
         n->effects_left = UINT32_MAX;
         n->incarnation++;
-        n->loop = port_loop_new(n);
+        n->loop = port_loop_new(n, LOOP_OF_CONSENSUS);
         node_enter(w, n);
         const consensus_options options = {
                 .loop = n->loop, .io = disk_io(n->disk), .dir_fd = DISK_DIRECTORY_FD, .dir_path = "its directory",
@@ -239,7 +240,7 @@ void node_start(world *w, sim_node *n) {
         };
         const rq_err r = consensus_new(&options, &n->consensus);
         const bool is_refused = r < 0 && r != RQ_EIO && r != RQ_ENOSPC && !n->dying && !disk_is_dead(n->disk);
-        if (r >= 0)
+        if (r >= 0 && !world_has_gateways(w))
                 port_gateway_connect(n);
         n->exits |= r < 0;
         node_leave(w, n);

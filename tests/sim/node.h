@@ -6,6 +6,8 @@
 #include <stdio.h>
 
 #include "disk.h"
+#include "gateway/process.h"
+#include "gateway/store_requests.h"
 #include "service.h"
 #include "shadow.h"
 #include "sites.h"
@@ -52,6 +54,11 @@ typedef struct sim_node {
         struct peer_listener *listener;
         ipc_listener *services;
         ipc_connector *connector;
+
+        /* Gateway mode. */
+        gateway_process process;
+        channel channels[CHANNEL_KINDS];
+        store_requests requests;
 
         /* What the checkers know (shadow.h). */
         raft_id id;                  /* 0: its directory was never in a cluster */

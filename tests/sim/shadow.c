@@ -53,9 +53,10 @@ static void add_record(world *w, sim_node *n, const uint8_t *record) {
                 .term = header.term, .clock_us = header.clock_us, .kind = header.kind, .level = header.feature_level,
                 .chain = record_chain(node_chain(n, node_shadow_last(n)), record),
         };
-        if (entry.kind == RECORD_SQL && request_decode(body, &request))
+        const bool is_of_model = entry.kind == RECORD_SQL && !world_has_gateways(w);
+        if (is_of_model && request_decode(body, &request))
                 entry.request = request.number;
-        else if (entry.kind == RECORD_SQL) /* the operator's, with an id floor */
+        else if (is_of_model) /* the operator's, with an id floor */
                 entry.level = ID_FLOORS_LEVEL;
         if (entry.kind == RECORD_CONFIGURATION)
                 check_configuration_seen(w, header.index, entry.chain, body);

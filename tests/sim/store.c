@@ -41,6 +41,24 @@ uint64_t record_chain(uint64_t chain, const uint8_t *record) {
         return rq_hash_mix(chain, (uint64_t) rq_get_u32(record + 100) << 32 ^ record_peek_index(record)) | 1;
 }
 
+store_frame *store_frame_new(const ipc_frame *frame) {
+        const rq_bytes body = frame->body, payload = frame->payload;
+        store_frame *f = malloc(sizeof *f + body.size + payload.size);
+        rq_assert(f != NULL);
+        *f = (store_frame) { .type = frame->type, .request_id = frame->request_id, .body_bytes = body.size,
+                             .payload_bytes = payload.size };
+        if (body.size > 0)
+                memcpy(f->data, body.data, body.size);
+        if (payload.size > 0)
+                memcpy(f->data + body.size, payload.data, payload.size);
+        return f;
+}
+
+ipc_frame store_frame_open(const store_frame *f) {
+        return (ipc_frame) { .type = f->type, .request_id = f->request_id, .body = rq_bytes_of(f->data, f->body_bytes),
+                             .payload = rq_bytes_of(f->data + f->body_bytes, f->payload_bytes) };
+}
+
 void store_done(store *s) {
         rq_buf_done(&s->reads);
         for (unsigned i = 0; i < STORE_NAMED; i++)
@@ -81,6 +99,7 @@ void store_start(world *w, sim_node *n) {
 
 void store_die(world *w, sim_node *n, bool machine) {
         store_close_named(w, n);
+        store_requests_end(w, n);
         n->store.up = false;
         n->store.incarnation++;
         n->store.reads.size = 0;
@@ -177,6 +196,8 @@ static void take_read(world *w, sim_node *n, uint64_t request, raft_index index)
 }
 
 bool store_take_at_once(world *w, sim_node *n, const ipc_frame *frame) {
+        if (frame->type == IPC_READ_AT && world_has_gateways(w))
+                return false;
         if (frame->type == IPC_COMMITTED) {
                 Rq__Committed *body = rq__committed__unpack(NULL, frame->body.size, frame->body.data);
                 rq_assert(body != NULL);
@@ -257,7 +278,7 @@ static bool apply(world *w, sim_node *n, const uint8_t *record) {
                 world_fail(w, "store", "node %u: entry %lu comes to a store at %lu", n->number,
                            (unsigned long) header.index, (unsigned long) s->now.applied);
         const bool omitted = is_left_out(s, header.index),
-                   is_write = header.kind == RECORD_SQL && request_decode(body, &request);
+                   is_write = header.kind == RECORD_SQL && !world_has_gateways(w) && request_decode(body, &request);
         if (!omitted && is_write && is_deadly(w, n, request.number)) {
                 crash(w, n, header.index);
                 return false;
@@ -278,6 +299,8 @@ static bool apply(world *w, sim_node *n, const uint8_t *record) {
                 store_digest(w, n, header.index, inner.database, inner.body);
         if (is_write && request.node == n->number && request.gateway == n->gateway && header.index > s->told_before)
                 send_result(w, n, request.number, header.index, 0);
+        if (world_has_gateways(w))
+                store_requests_on_entry(w, n, &header, body);
         return true;
 }
 
@@ -329,6 +352,7 @@ void store_on_batch(world *w, sim_node *n, const event *e) {
                 record += record_peek_bytes(record);
         }
         store_serve_reads(w, n);
+        store_requests_serve(w, n);
         store_give_up_if_beyond(n);
         if (s->now.applied > s->checkpoint.applied && world_chance(w, w->tuning.checkpoints)) {
                 s->checkpoint = s->now;

@@ -66,6 +66,9 @@ typedef struct store_frame {
         uint8_t data[];
 } store_frame;
 
+store_frame *store_frame_new(const ipc_frame *frame); /* a copy, for free() */
+ipc_frame store_frame_open(const store_frame *f);
+
 typedef struct store_link {
         uint64_t number;                     /* frames of an earlier link are lost */
         uint64_t to_store_us, from_store_us; /* when the last frame arrives */

@@ -302,9 +302,8 @@ void store_give_up_if_beyond(sim_node *n) {
 /* --- frames, and the link ---------------------------------------------------------------- */
 
 void store_on_frame(world *w, sim_node *n, const event *e) {
-        const store_frame *f = e->data;
-        const rq_bytes body = rq_bytes_of(f->data, f->body_bytes),
-                       payload = rq_bytes_of(f->data + f->body_bytes, f->payload_bytes);
+        const ipc_frame frame = store_frame_open(e->data), *f = &frame;
+        const rq_bytes body = f->body, payload = f->payload;
         if (!n->store.up || e->tag != n->store.incarnation || e->number != n->store.link.number)
                 return;
         switch (f->type) {
@@ -358,6 +357,9 @@ void store_on_frame(world *w, sim_node *n, const event *e) {
         case IPC_MISFIT:
                 if (node_is_refuted(n))
                         faults_on_refuted(w, n);
+                break;
+        case IPC_READ_AT:
+                store_requests_on_read_at(w, n, f);
                 break;
         case IPC_HORIZON:
                 store_on_horizon(w, n, f->request_id, body);

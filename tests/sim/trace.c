@@ -62,6 +62,9 @@ static const struct { const char *name, *flag; } events[TRACE_EVENT_COUNT] = {
         [TRACE_SNAPSHOT_INSTALLED]        = { "SnapshotInstalled", NULL },
         [TRACE_REBASED]                   = { "Rebased", NULL },
         [TRACE_SAYS]                      = { "Says", NULL },
+        [TRACE_TO_GATEWAY]                = { "ToGateway", "store" },
+        [TRACE_FROM_GATEWAY]              = { "FromGateway", "store" },
+        [TRACE_PHASE]                     = { "Phase", NULL },
 };
 
 static void print_record(const trace_record *r, FILE *out) {

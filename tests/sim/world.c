@@ -160,6 +160,8 @@ static void build(world *w) {
         tune(w);
         faults_choose(w);
         const unsigned site_count = sites_tune(w);
+        if (world_has_gateways(w))
+                gateways_tune(w);
         if (world_chance(w, 700)) /* much of what goes wrong goes wrong early */
                 w->o.steps = w->o.steps / 10 + world_random(w, w->o.steps / 3 + 1);
         w->founder_count = w->o.nodes != 0 ? w->o.nodes : counts[world_random(w, 3)];
@@ -178,21 +180,26 @@ static void build(world *w) {
                 store_start(w, w->nodes[i]);
                 node_start_later(w, w->nodes[i], world_random(w, 20000));
         }
-        clients_start(w);
+        (world_has_gateways(w) ? gateways_start : clients_start)(w);
         faults_start(w);
         copies_start(w);
         repairs_start(w);
-        jumps_start(w);
+        if (!world_has_gateways(w))
+                jumps_start(w);
         if (w->o.mode == WORLD_DUEL)
                 duels_start(w);
 }
 
 static void tear_down(world *w) {
         w->o.trace_out = w->trace.out = NULL;
-        for (unsigned i = 0; i < w->node_count; i++)
+        for (unsigned i = 0; i < w->node_count; i++) {
+                process_kill(w, w->nodes[i]);
                 node_die(w, w->nodes[i], NODE_KILLED);
+                store_requests_end(w, w->nodes[i]);
+        }
         for (unsigned i = 0; i < w->node_count; i++)
                 w->nodes[i] = node_free(w->nodes[i]);
+        gateways_done(w);
         operator_done(&w->operator);
         events_done(&w->events);
         clients_done(&w->clients);
@@ -205,8 +212,8 @@ static void handle_in_process(world *w, const event *e, sim_node *n) {
                 return;
         switch (e->type) {
         case EVENT_START: node_start(w, n); break;
-        case EVENT_TASKS: port_loop_on_tasks(w, n); break;
-        case EVENT_TIMER: port_loop_on_timer(w, n, e->number); break;
+        case EVENT_TASKS: port_loop_on_tasks(w, n->loop); break;
+        case EVENT_TIMER: port_loop_on_timer(w, n->loop, e->number); break;
         case EVENT_DISK: port_writer_on_batch(w, n, e->number); break;
         case EVENT_STORE_LINK: port_store_on_link(w, n); break;
         case EVENT_STORE_SAYS: port_store_on_frame(w, n, e); break;
@@ -252,7 +259,8 @@ static void handle(world *w, const event *e) {
         case EVENT_STORE_SWAP: store_on_swap(w, w->nodes[e->node], e); break;
         case EVENT_STORE_REOPENED: store_on_reopened(w, w->nodes[e->node], e); break;
         default:
-                if (!handle_unless_paused(w, e, w->nodes[e->node]))
+                if (e->type >= EVENT_GATEWAY_START ? !gateways_handle(w, e)
+                                                   : !handle_unless_paused(w, e, w->nodes[e->node]))
                         return;
         }
         free(e->data);
@@ -279,8 +287,9 @@ static world_result result_of(const world *w) {
                 .installs = w->checks.installs, .rebases = w->checks.rebases,
                 .set_aside = w->checks.set_aside, .witnesses = w->tuning.witness,
                 .witness_terms = w->checks.witness_terms, .horizon_reads = w->clients.horizon_reads,
-                .repairs = w->repairs,
+                .repairs = w->repairs, .conflicts = w->gateways.conflicts,
         };
+        memcpy(r.calls, w->gateways.outcomes, sizeof r.calls);
         memcpy(r.operations, w->operator.counts, sizeof r.operations);
         memcpy(r.failure, w->failure, sizeof r.failure);
         for (unsigned i = 0; i < w->node_count; i++)
@@ -326,6 +335,8 @@ world_result world_run(const world_options *options, unsigned trace_count) {
                 (void) fflush(w->o.trace_out);
         for (unsigned i = 0; w->failed && i < w->node_count; i++)
                 node_describe(w, w->nodes[i], stderr);
+        for (unsigned i = 0; w->failed && world_has_gateways(w) && i < w->node_count; i++)
+                process_describe(w->nodes[i], stderr);
         world_result result = result_of(w);
         tear_down(w);
         running = NULL;

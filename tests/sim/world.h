@@ -1,5 +1,6 @@
 /* Several machines in one process, all decided by one seed. Each runs production's consensus node. The network, disks,
- * stores and clients are models, and checkers watch from outside. Time is virtual, in microseconds.
+ * stores and clients are models, and checkers watch from outside. So are the gateways, except in gateway mode. Time is
+ * virtual, in microseconds.
  * docs/internals/simulator.md says how to use it. */
 #ifndef RQ_SIM_WORLD_H
 #define RQ_SIM_WORLD_H
@@ -10,6 +11,7 @@
 #include "duels.h"
 #include "events.h"
 #include "faults.h"
+#include "gateway/mode.h"
 #include "jumps.h"
 #include "net.h"
 #include "node.h"
@@ -27,6 +29,7 @@ typedef enum world_mode {
         WORLD_DUEL,    /* few faults by chance, many that are aimed at who leads: duels.h */
         WORLD_LIFE,    /* from empty disks on, with an operator: operator.h */
         WORLD_REPAIR,  /* as WORLD_FAULTS, while one named database is damaged and repaired: repairs.h */
+        WORLD_GATEWAY, /* as WORLD_FAULTS, with production's gateways: gateway/mode.h */
 } world_mode;
 
 typedef struct world_options {
@@ -84,6 +87,7 @@ typedef struct world {
         copies copies;
         operator operator;
         repairs repairs;
+        gateway_mode gateways;
         checks checks;
         bool healed;             /* no more faults: everything gets better */
         bool failed;
@@ -101,6 +105,7 @@ typedef struct world_result {
         uint64_t jumps;             /* of the index, committed */
         uint64_t set_aside;         /* databases that differed */
         repairs repairs;
+        uint64_t calls[CALL_UNKNOWN + 1], conflicts; /* HTTP requests by their outcome */
         unsigned operations[OPERATIONS_COUNT];
 } world_result;
 
@@ -112,6 +117,8 @@ void world_print_last(FILE *out, unsigned count);
 
 /* The one that runs: for functions of production that know of none. */
 world *world_running(void);
+
+static inline bool world_has_gateways(const world *w) { return w->o.mode == WORLD_GATEWAY; }
 
 uint64_t world_random(world *w, uint64_t bound);                 /* below bound; 0 for bound 0 */
 bool world_chance(world *w, uint64_t per_mille);

@@ -20,6 +20,7 @@ typedef struct armed_timer {
 
 struct rq_loop {
         sim_node *n;
+        loop_owner owner;
         rq_task *tasks[PENDING_MAX];
         armed_timer timers[PENDING_MAX];
         size_t task_count, timer_count;
@@ -28,19 +29,46 @@ struct rq_loop {
         uint64_t timer_at_us; /* of the planned event, in virtual time; UINT64_MAX: none */
 };
 
-rq_loop *port_loop_new(sim_node *n) {
+rq_loop *port_loop_new(sim_node *n, loop_owner owner) {
         rq_loop *loop = calloc(1, sizeof *loop);
         rq_assert(loop != NULL);
         loop->n = n;
+        loop->owner = owner;
         loop->timer_at_us = UINT64_MAX;
         return loop;
+}
+
+/* The HTTP server would watch its listening sockets with it, but it has none here. */
+struct event_base *rq_loop_base(rq_loop *loop) {
+        (void) loop;
+        return NULL;
+}
+
+static void enter(world *w, const rq_loop *loop) {
+        if (loop->owner == LOOP_OF_GATEWAY)
+                process_enter(loop->n);
+        else
+                node_enter(w, loop->n);
+}
+
+static void leave(world *w, const rq_loop *loop) {
+        (loop->owner == LOOP_OF_GATEWAY ? process_leave : node_leave)(w, loop->n);
+}
+
+static bool is_ending(const rq_loop *loop) {
+        const sim_node *n = loop->n;
+        return loop->owner == LOOP_OF_GATEWAY ? n->process.dying || n->process.exits : n->dying || n->exits;
+}
+
+static bool has_ended(const rq_loop *loop) {
+        return is_ending(loop) || (loop->owner == LOOP_OF_CONSENSUS && disk_is_dead(loop->n->disk));
 }
 
 static void unpost(rq_task *task);
 
 rq_loop *port_loop_free(rq_loop *loop) {
         /* A link that was given up in the callback in which its process ended frees itself in a task. */
-        while ((loop->n->dying || loop->n->exits) && loop->task_count > 0) {
+        while (is_ending(loop) && loop->task_count > 0) {
                 rq_task *task = loop->tasks[0];
                 unpost(task);
                 task->run(task->arg);
@@ -49,8 +77,6 @@ rq_loop *port_loop_free(rq_loop *loop) {
         free(loop);
         return NULL;
 }
-
-static bool has_ended(const sim_node *n) { return n->dying || n->exits || disk_is_dead(n->disk); }
 
 /* --- tasks ------------------------------------------------------------------ */
 
@@ -109,18 +135,17 @@ void rq_task_done(rq_task *task) {
         *task = (rq_task) {0};
 }
 
-void port_loop_on_tasks(world *w, sim_node *n) {
-        rq_loop *loop = n->loop;
-        node_enter(w, n);
-        for (unsigned count = 0; loop->task_count > 0 && !has_ended(n) && !w->failed; count++) {
+void port_loop_on_tasks(world *w, rq_loop *loop) {
+        enter(w, loop);
+        for (unsigned count = 0; loop->task_count > 0 && !has_ended(loop) && !w->failed; count++) {
                 rq_task *task = loop->tasks[0];
                 if (count == 100 * PENDING_MAX)
-                        world_fail(w, "progress", "node %u: its tasks post each other without end", n->number);
+                        world_fail(w, "progress", "node %u: its tasks post each other without end", loop->n->number);
                 unpost(task);
                 task->run(task->arg);
         }
         loop->has_planned_tasks = false;
-        node_leave(w, n);
+        leave(w, loop);
 }
 
 /* --- wake-ups: the log writer's port signals from within the process --------- */
@@ -172,25 +197,27 @@ static const armed_timer *earliest(const rq_loop *loop) {
         return found;
 }
 
-void port_loop_on_timer(world *w, sim_node *n, uint64_t at_us) {
-        if (at_us != n->loop->timer_at_us)
+void port_loop_on_timer(world *w, rq_loop *loop, uint64_t at_us) {
+        if (at_us != loop->timer_at_us)
                 return;
-        n->loop->timer_at_us = UINT64_MAX;
-        node_enter(w, n);
-        const armed_timer *first = earliest(n->loop);
-        if (first != NULL && first->due_us <= node_now_us(w, n)) {
+        loop->timer_at_us = UINT64_MAX;
+        enter(w, loop);
+        const armed_timer *first = earliest(loop);
+        if (first != NULL && first->due_us <= node_now_us(w, loop->n)) {
                 rq_timer *timer = first->timer;
                 rq_timer_cancel(timer);
                 timer->fire(timer->arg);
         }
-        node_leave(w, n);
+        leave(w, loop);
 }
 
 /* --- planning --------------------------------------------------------------- */
 
-void port_loop_plan(world *w, sim_node *n) {
-        rq_loop *loop = n->loop;
-        event e = { .type = EVENT_TASKS, .node = (uint8_t) n->number, .tag = n->incarnation };
+void port_loop_plan(world *w, rq_loop *loop) {
+        const sim_node *n = loop->n;
+        const bool is_of_gateway = loop->owner == LOOP_OF_GATEWAY;
+        event e = { .type = is_of_gateway ? EVENT_GATEWAY_TASKS : EVENT_TASKS, .node = (uint8_t) n->number,
+                    .tag = is_of_gateway ? n->process.incarnation : n->incarnation };
         if (loop->task_count > 0 && !loop->has_planned_tasks) {
                 loop->has_planned_tasks = true;
                 world_plan(w, world_random(w, TASKS_US), e);
@@ -202,7 +229,7 @@ void port_loop_plan(world *w, sim_node *n) {
         const uint64_t after_us = left_us * 1000000 / (n->clock_ppm * w->tuning.pace) + 1;
         if (w->now_us + after_us + 1 >= loop->timer_at_us)
                 return;
-        e.type = EVENT_TIMER;
+        e.type = is_of_gateway ? EVENT_GATEWAY_TIMER : EVENT_TIMER;
         e.number = loop->timer_at_us = w->now_us + after_us;
         world_plan(w, after_us, e);
 }

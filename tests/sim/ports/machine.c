@@ -8,7 +8,7 @@
 #include "ports/ports.h"
 
 /* The simulator itself also uses production's code for files, outside of any process. */
-static const sim_node *machine(void) { return node_current() != NULL ? node_current() : world_running()->nodes[0]; }
+static const sim_node *machine(void) { return node_current() ?: process_current() ?: world_running()->nodes[0]; }
 
 uint64_t rq_clock_mono_us(void) { return node_now_us(world_running(), machine()); }
 uint64_t rq_clock_mono_ns(void) { return rq_clock_mono_us() * 1000; }
@@ -57,6 +57,20 @@ void rq_log_write(int priority, const char *const *fields, const char *format, .
         va_start(args, format);
         log_line(RQ_OK, format, args);
         va_end(args);
+}
+
+void rq_log_always(int priority, const char *const *fields, const char *format, ...) {
+        va_list args;
+        (void) priority;
+        (void) fields;
+        va_start(args, format);
+        log_line(RQ_OK, format, args);
+        va_end(args);
+}
+
+bool rq_log_is_shown(int priority) {
+        (void) priority;
+        return true;
 }
 
 rq_err rq_log_error_(rq_err err, const char *const *fields, const char *format, ...) {
