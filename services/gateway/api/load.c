@@ -6,13 +6,18 @@
 #include "feature_levels.h"
 #include "request/endpoint.h"
 
+static bool is_forced(const exchange *ex) {
+        return ex->params.force && rq_permissions_cover(ex->may, RQ_MAY_ALL) &&
+               ex->gw->node.feature_level >= OPERATOR_LEVEL;
+}
+
 /* Begins a load, or sends its client to the leader. A client that waits for a leader has sent no
  * body yet, or its body is not looked at: most of it would be for nothing. */
 static void begin_or_redirect(exchange *ex) {
         http_conn *conn = ex->conn;
         const bool was_held = ex->op->leader_until_us != 0;
         if (!leader_redirect(ex, begin_or_redirect)) {
-                load_begin(ex, false);
+                load_begin(ex, is_forced(ex) ? LOAD_FORCED : LOAD_PLAIN);
         } else if (http_conn_data(conn) == ex) { /* it waits */
                 http_conn_hold(conn);
                 return;
@@ -23,8 +28,6 @@ static void begin_or_redirect(exchange *ex) {
 
 static void begin(exchange *ex) {
         ex->gw->metrics.http.loads++;
-        operation_prepare(ex)->ignores_read_only = ex->params.force && rq_permissions_cover(ex->may, RQ_MAY_ALL) &&
-                                    ex->gw->node.feature_level >= OPERATOR_LEVEL;
         /* It would write to a permanent table instead of a temporary one, and ROLLBACK would not undo it. */
         if (session_request_has_private_state(ex))
                 api_refuse_invalid(ex,
@@ -36,7 +39,7 @@ static void begin(exchange *ex) {
 
 static void begin_boot(exchange *ex) {
         ex->gw->metrics.http.boot++;
-        load_begin(ex, true);
+        load_begin(ex, LOAD_BOOT);
 }
 
 const endpoint_functions load_endpoint = { .begin = begin, .body = load_take_body, .complete = load_complete,

@@ -57,9 +57,9 @@ static void complete(exchange *ex) {
         }
         *copy = (past_copy) { .source = p->database, .as_of_index = p->as_of_index, .as_of_us = p->as_of_us,
                               .demands = PAST_COPY_EXACT | PAST_COPY_REVERSIBLE, .is_forced = p->force,
+                              .ignores_read_only = rq_permissions_cover(ex->may, RQ_MAY_ALL),
                               .nothing_done = NOT_RESTORED };
         ex->on_free = on_free;
-        operation_prepare(ex)->ignores_read_only = rq_permissions_cover(ex->may, RQ_MAY_ALL);
         ex->facts.size_limit = 0; /* the limit must not keep a restore from being reversed */
         ex->facts.is_above_limit = false;
         past_copy_start(ex, copy, on_loaded);

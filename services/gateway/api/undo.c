@@ -338,7 +338,8 @@ static void begin_plan(exchange *ex, uint64_t first_index, uint64_t last_index) 
         r->form = RQ__CHANGES_READ__FORM__PLAN_BEGIN;
         ex->on_free = end_plan;
         if (!r->is_preview)
-                load_begin_fed(ex, rq_bytes_of(LOAD_PLAN_MAGIC, LOAD_CHANGES_MAGIC_BYTES), ask, nothing_done(ex));
+                load_begin_fed(ex, &(load_feed) { .ask = ask, .nothing_done = nothing_done(ex),
+                                                  .begin = rq_bytes_of(LOAD_PLAN_MAGIC, LOAD_CHANGES_MAGIC_BYTES) });
         else if (database_is_read_only(ex))
                 refuse(ex, 409, ERROR_READ_ONLY, "nothing was undone: " READ_ONLY_TEXT);
         else if (!share_take(ex, RESOURCE_CHANGE_READERS, &ex->holds.slot, 1))

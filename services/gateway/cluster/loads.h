@@ -1,8 +1,12 @@
-/* Loads. Data of any size goes to the log in pieces. While one piece is on its way the next one is gathered, and then
- * whoever sends them waits. So a load holds two pieces of memory, whatever its size. The first bytes tell what the data
- * is (load/load_source.h): a SQLite file replaces the database, text is SQL.
+/* A load sends data of any size to the log in chunks. While one chunk is in progress the next one is gathered, and then
+ * the input waits. So a load holds two chunks in memory, whatever its size. A SQLite file replaces the database, and
+ * text is SQL. The load responds to the client's exchange, and frees it.
  *
- * It answers the client's exchange, and frees it. */
+ *   loads.c           its beginning, its phase (core/load_machine.h) and its end
+ *   load_body.c       input from the client's body, whose first bytes tell its kind (load/load_source.h)
+ *   load_feed.c       input from the gateway itself
+ *   load_chunks.c     sends chunks, and handles their outcomes
+ *   load_response.c   the response to a load that has run */
 #ifndef RQ_GATEWAY_LOADS_H
 #define RQ_GATEWAY_LOADS_H
 
@@ -13,24 +17,38 @@ typedef struct load load;
 /* The state of the exchange (exchange_own()) begins with this. */
 typedef struct load_request { load *load; } load_request;
 
-/* From the client's body. is_boot: as /boot does it. */
-void load_begin(exchange *ex, bool is_boot);
-void load_take_body(exchange *ex, rq_bytes piece);
-void load_complete(exchange *ex);
-/* The client is gone, also of what follows. */
+/* The client is gone. Frees its exchange, also if the load has not begun. */
 void load_gone(exchange *ex);
-/* Gives it up with this response. False: its last chunk was sent, or it has not begun. */
+/* Aborts it with this response. False: its outcome is decided, or it has not begun. */
 bool load_end(exchange *ex, const failure_answer *why);
 
-/* Asked for more data, by calls of load_fed() and then load_go_on() or load_give_up(), but not from within. */
-typedef void (*load_feed)(exchange *ex);
+/* --- from the client's body -------------------------------------------------------------------------------------- */
 
-/* From the gateway itself, in place of the client. begin: the first bytes of the data. nothing_done: a static text with
- * which error messages begin. */
-void load_begin_fed(exchange *ex, rq_bytes begin, load_feed feed, const char *nothing_done);
-/* The same for a database file. If it is loaded, on_loaded is called in place of a response. The request's
- * Idempotency-Key is not the load's. op->done_index is then the entry that replaced the database. */
-void load_begin_fed_file(exchange *ex, load_feed feed, const char *nothing_done, void (*on_loaded)(exchange *ex));
+typedef enum load_mode {
+        LOAD_PLAIN,
+        LOAD_FORCED, /* also into a read-only database */
+        LOAD_BOOT,   /* as /boot does it */
+} load_mode;
+
+void load_begin(exchange *ex, load_mode mode);
+void load_take_body(exchange *ex, rq_bytes part);
+void load_complete(exchange *ex);
+
+/* --- from the gateway itself ------------------------------------------------------------------------------------- */
+
+typedef struct load_feed {
+        /* Asks for more data, which comes later: by load_fed(), and then load_go_on() or load_give_up(). */
+        void (*ask)(exchange *ex);
+        const char *nothing_done; /* a static text with which error messages begin */
+        rq_bytes begin;           /* the first bytes of the data; copied */
+        bool ignores_read_only;
+        /* NULL: the data is text. Otherwise it is a database file, and if that is loaded, this is called in place of a
+         * response. The outcome's index is then the entry that replaced the database. The request's Idempotency-Key
+         * is not the load's. */
+        void (*on_loaded)(exchange *ex);
+} load_feed;
+
+void load_begin_fed(exchange *ex, const load_feed *feed);
 rq_err load_fed(exchange *ex, rq_bytes data); /* copied. Errors: RQ_ENOMEM */
 /* What the whole load adds to the database, for its size limit. */
 void load_set_growth(exchange *ex, uint64_t bytes);
@@ -41,6 +59,6 @@ typedef enum load_next {
         LOAD_COMPLETE,
 } load_next;
 void load_go_on(exchange *ex, load_next next);
-void load_give_up(exchange *ex, unsigned status, error_code error, const char *text); /* gives it up */
+void load_give_up(exchange *ex, unsigned status, error_code error, const char *text);
 
 #endif

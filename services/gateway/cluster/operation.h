@@ -66,7 +66,6 @@ typedef struct operation_request {
         bool is_audited;          /* the caller has written them to the audit journal */
         bool awaits_restore;      /* the gateway reads for a client, so the read is held too (restore_wait.h) */
         bool ignores_restore;     /* of that client: it is not */
-        bool ignores_read_only;   /* of a load */
 
         /* Its transaction, and what writers.h needs to order it. */
         message_interactive interactive; /* a step of a transaction that the store keeps open */

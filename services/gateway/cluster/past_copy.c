@@ -82,7 +82,8 @@ void past_copy_start(exchange *ex, past_copy *copy, void (*on_loaded)(exchange *
         const gateway *gw = ex->gw;
         const uint64_t id = ex->id;
         ((past_copy_request *) exchange_own(ex))->copy = copy;
-        load_begin_fed_file(ex, feed, copy->nothing_done, on_loaded);
+        load_begin_fed(ex, &(load_feed) { .ask = feed, .nothing_done = copy->nothing_done,
+                                          .ignores_read_only = copy->ignores_read_only, .on_loaded = on_loaded });
         if (exchange_find(&gw->exchanges, id) != NULL)
                 start_export(ex);
 }

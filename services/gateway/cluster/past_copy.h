@@ -13,6 +13,7 @@ typedef struct past_copy {
         bool without_records;
         unsigned demands;         /* of the above; afterwards, those that were met */
         bool is_forced;           /* it demands both, and settles for less */
+        bool ignores_read_only;
         const char *nothing_done; /* a static text with which error messages begin */
         uint64_t index;           /* afterwards: of the state that was copied */
         exchange *export;         /* private */
@@ -24,7 +25,7 @@ typedef struct past_copy_request {
         past_copy *copy; /* borrowed until past_copy_end() */
 } past_copy_request;
 
-/* Loads into the request's database. Calls on_loaded as load_begin_fed_file() does, or responds with the failure. */
+/* Loads into the request's database. Calls on_loaded as in load_feed, or responds with the failure. */
 void past_copy_start(exchange *ex, past_copy *copy, void (*on_loaded)(exchange *ex));
 
 /* For ex->on_free, whether it has started or not. */

@@ -1,6 +1,12 @@
-/* /db/execute?queue: the client gets its answer before the write is done. Accepted writes are done
- * in order, several requests in one entry of the log. Each database has a queue of its own; that of a named database
- * exists only while it has writes. */
+/* /db/execute?queue: the client gets its response before the write is applied. Accepted writes are applied in order,
+ * several requests in one log entry. Each database has a queue of its own; that of a named database exists only while
+ * it has writes.
+ *
+ *   core/write_queue.c  the order of the writes, and which of them form the next batch
+ *   queue.c             the set of queues, and their timers
+ *   queue_admission.c   accepts a request, or parks it
+ *   queue_batches.c     sends a batch, and handles its outcome
+ *   queue_results.c     reports the end of each write */
 #ifndef RQ_GATEWAY_QUEUE_H
 #define RQ_GATEWAY_QUEUE_H
 
@@ -19,8 +25,8 @@ typedef struct queue_state {
         rq_timer timer;
         bool timer_set;
         bool is_dropped;              /* its writes are kept until the database is restored or purged */
-        exchange *batch;              /* the batch on its way; NULL: there is none */
-        rq_list parked;               /* exchanges that wait for room, or for a leader */
+        exchange *batch;              /* the batch in progress; NULL: none */
+        rq_list parked;               /* exchanges that wait for free space, or for a leader */
         uint64_t tried_id;            /* the last exchange that got a trial (size_trials.h) */
         uint64_t not_before_us;       /* the last batch was refused: nothing is sent sooner */
         uint64_t checked_index, checked_generation; /* of the access catalog, when the writes were last checked */
