@@ -1,62 +1,147 @@
 #include "base/sql_split.h"
 
+#include "base/assert.h"
 #include "base/sql_scan.h"
 
-/* Whether more text could extend the lexeme at `at`, or turn it into a comment. */
+/* A trigger is [EXPLAIN [QUERY PLAN]] CREATE [TEMP | TEMPORARY] TRIGGER ... ; END ;
+ * Any other statement ends at its first semicolon. */
+typedef enum phase { AT_START, AFTER_EXPLAIN, AFTER_CREATE, IN_OTHER, IN_TRIGGER, AFTER_SEMICOLON, AFTER_END } phase;
+
+static bool is_query_plan(rq_bytes word) { return sql_word_is(word, "query") || sql_word_is(word, "plan"); }
+static bool is_temporary(rq_bytes word) { return sql_word_is(word, "temp") || sql_word_is(word, "temporary"); }
+
+/* token: not a semicolon. */
+static inline phase phase_after(phase before, rq_bytes token) {
+        switch (before) {
+        case AT_START:
+                return sql_word_is(token, "create") ? AFTER_CREATE : sql_word_is(token, "explain") ? AFTER_EXPLAIN
+                                                                                                   : IN_OTHER;
+        case AFTER_EXPLAIN:
+                return sql_word_is(token, "create") ? AFTER_CREATE : is_query_plan(token) ? before : IN_OTHER;
+        case AFTER_CREATE: return sql_word_is(token, "trigger") ? IN_TRIGGER : is_temporary(token) ? before : IN_OTHER;
+        case IN_OTHER: return IN_OTHER;
+        case AFTER_SEMICOLON: return sql_word_is(token, "end") ? AFTER_END : IN_TRIGGER;
+        case IN_TRIGGER:
+        case AFTER_END: break;
+        }
+        return IN_TRIGGER;
+}
+
+static phase phase_in_0_6(phase before, rq_bytes token) {
+        if (before >= IN_OTHER)
+                return phase_after(before, token);
+        const bool may_precede = sql_word_is(token, "explain") || sql_word_is(token, "create") || is_query_plan(token);
+        return may_precede ? AFTER_CREATE : phase_after(AFTER_CREATE, token);
+}
+
+/* The size of a vertical tab or byte order mark at the start of a token, which are blanks for SQLite; or 0. */
+static size_t unusual_blank_size(rq_bytes text, size_t at) {
+        static const uint8_t mark[] = { 0xef, 0xbb, 0xbf };
+        if (text.size - at >= sizeof mark && memcmp(text.data + at, mark, sizeof mark) == 0)
+                return sizeof mark;
+        return text.data[at] == '\v';
+}
+
+/* Whether more text could extend the lexeme, or turn it into a comment. */
 static bool may_continue(rq_bytes text, size_t at, sql_lexeme lexeme) {
-        if (lexeme.open != 0)
-                return true;
         return lexeme.end == text.size &&
                (lexeme.kind == SQL_LEXEME_WORD ||
                 (lexeme.kind == SQL_LEXEME_SYMBOL && (text.data[at] == '-' || text.data[at] == '/')));
 }
 
-/* [EXPLAIN [QUERY PLAN]] CREATE [TEMP | TEMPORARY] TRIGGER */
-static void judge_word(sql_split *s, rq_bytes word) {
-        static const char *const before[] = { "explain", "query", "plan", "create", "temp", "temporary" };
-        if (s->is_other || s->is_trigger)
-                return;
-        s->is_trigger = sql_word_is(word, "trigger");
-        bool may_be = s->is_trigger;
-        for (size_t i = 0; i < sizeof before / sizeof before[0]; i++)
-                may_be |= sql_word_is(word, before[i]);
-        s->is_other = !may_be;
+/* Moves past a lexeme whose content begins at `content`. The final * of an open comment is read again. */
+static void pass(sql_split *s, rq_bytes text, size_t content, sql_lexeme lexeme) {
+        s->open = lexeme.open;
+        s->at = lexeme.end - (lexeme.open == '*' && lexeme.end > content && text.data[lexeme.end - 1] == '*');
 }
 
-static void note_token(sql_split *s, sql_lexeme_kind kind, rq_bytes token) {
-        uint8_t c = token.data[0];
-        if (kind == SQL_LEXEME_COMMENT || kind == SQL_LEXEME_BLANK)
-                return;
-        if (kind == SQL_LEXEME_WORD)
-                judge_word(s, token);
-        else if (c != ';')
-                s->is_other |= !s->is_trigger;
-        s->behind_end = s->behind_semicolon && sql_word_is(token, "end");
-        s->behind_semicolon = c == ';';
-}
-
-bool sql_split_next(sql_split *s, rq_bytes text, bool whole, size_t *ret_size, bool *ret_open) {
-        while (s->at < text.size) {
-                if (s->is_other && (s->at = sql_scan_skip_plain(text, s->at)) == text.size)
+/* For phases in which only a semicolon matters. Stops at one, or at the end, or at a lexeme that reaches the end. */
+static size_t skip_to_semicolon(rq_bytes text, size_t at) {
+        while ((at = sql_scan_skip_plain(text, at)) < text.size && text.data[at] != ';') {
+                const size_t end = sql_scan(text, at).end;
+                if (end == text.size)
                         break;
-                const sql_lexeme lexeme = sql_scan(text, s->at);
-                const size_t end = lexeme.end;
-                if (!whole && may_continue(text, s->at, lexeme))
-                        return false;
-                bool ends = text.data[s->at] == ';' && (!s->is_trigger || s->behind_end);
-                note_token(s, lexeme.kind, rq_bytes_of(text.data + s->at, end - s->at));
-                s->at = end;
-                if (!ends)
-                        continue;
-                *s = (sql_split) {0};
-                *ret_size = end;
-                *ret_open = false;
-                return true;
+                at = end;
         }
-        if (!whole || text.size == 0)
+        return at;
+}
+
+/* Reads the lexeme at s->at, which is no semicolon. False: more text is needed. */
+static bool take_lexeme(sql_split *s, rq_bytes text) {
+        const size_t at = s->at;
+        s->is_ahead = false;
+        if (!s->has_rules_of_0_6 && (s->at += unusual_blank_size(text, at)) > at)
+                return true;
+        const sql_lexeme lexeme = sql_scan(text, at);
+        s->is_ahead = may_continue(text, at, lexeme);
+        if (s->is_ahead)
                 return false;
-        *s = (sql_split) {0};
-        *ret_size = text.size;
-        *ret_open = true;
-        return true;
+        pass(s, text, at + strlen("/*"), lexeme);
+        const rq_bytes token = rq_bytes_of(text.data + at, lexeme.end - at);
+        if (lexeme.kind != SQL_LEXEME_BLANK && lexeme.kind != SQL_LEXEME_COMMENT)
+                s->phase = (uint8_t) (s->has_rules_of_0_6 ? phase_in_0_6(s->phase, token)
+                                                          : phase_after(s->phase, token));
+        return s->open == 0;
+}
+
+size_t sql_split_next(sql_split *s, rq_bytes text) {
+        rq_assert(s->at <= text.size);
+        if (s->open != 0 && s->at < text.size)
+                pass(s, text, s->at, sql_scan_resume(text, s->at, s->open));
+        for (bool continues = s->open == 0; continues;) {
+                if (s->phase == IN_OTHER || s->phase == IN_TRIGGER)
+                        s->at = skip_to_semicolon(text, s->at);
+                if (s->at == text.size)
+                        break;
+                if (text.data[s->at] != ';') {
+                        continues = take_lexeme(s, text);
+                } else if (s->phase == IN_TRIGGER || s->phase == AFTER_SEMICOLON) {
+                        s->phase = AFTER_SEMICOLON;
+                        s->at++;
+                } else {
+                        const size_t size = s->at + 1;
+                        *s = (sql_split) { .has_rules_of_0_6 = s->has_rules_of_0_6 };
+                        return size;
+                }
+        }
+        return 0;
+}
+
+/* A switch and not a table, because a text may have millions of words. */
+static bool begins_statement(rq_bytes word) {
+        switch (word.data[0] | 0x20) {
+        case 'a': return sql_word_is(word, "alter") || sql_word_is(word, "analyze") || sql_word_is(word, "attach");
+        case 'b': return sql_word_is(word, "begin");
+        case 'c': return sql_word_is(word, "commit") || sql_word_is(word, "create");
+        case 'd': return sql_word_is(word, "delete") || sql_word_is(word, "detach") || sql_word_is(word, "drop");
+        case 'e': return sql_word_is(word, "end") || sql_word_is(word, "explain");
+        case 'i': return sql_word_is(word, "insert");
+        case 'p': return sql_word_is(word, "pragma");
+        case 'r':
+                return sql_word_is(word, "reindex") || sql_word_is(word, "release") || sql_word_is(word, "replace") ||
+                       sql_word_is(word, "rollback");
+        case 's': return sql_word_is(word, "savepoint") || sql_word_is(word, "select");
+        case 'u': return sql_word_is(word, "update");
+        case 'v': return sql_word_is(word, "vacuum") || sql_word_is(word, "values");
+        default: return false;
+        }
+}
+
+static bool is_statement_end(rq_bytes text, size_t at) {
+        return at == text.size || text.data[at] == ';' || text.data[at] == '\0';
+}
+
+bool sql_hides_statement(rq_bytes rest) {
+        rq_bytes before = {0};
+        for (size_t at = sql_scan_skip_space(rest, 0); !is_statement_end(rest, at);) {
+                const rq_bytes token = rq_bytes_of(rest.data + at, sql_scan(rest, at).end - at);
+                at = sql_scan_skip_space(rest, at + token.size);
+                /* The last word may be the transaction's name, or that of MySQL's COMMIT RELEASE. */
+                const bool may_be_last = sql_word_is(token, "release") ||
+                                         (sql_word_is(before, "transaction") && !sql_word_is(token, "commit"));
+                if (begins_statement(token) && !(may_be_last && is_statement_end(rest, at)))
+                        return true;
+                before = token;
+        }
+        return false;
 }

@@ -1,5 +1,7 @@
-/* Finds where a statement ends in text that comes piece by piece. It knows of SQL what
- * sqlite3_complete() knows (quotes, comments, the body of a trigger), but looks at each byte once. */
+/* Finds where a statement ends, in text that may arrive in chunks. Like sqlite3_complete(), it knows quotes, comments
+ * and the body of a trigger, and nothing else of SQL. It takes linear time. NUL is an ordinary symbol.
+ *
+ * The store splits loads with it, so a change of its results needs a new feature level. */
 #ifndef RQ_BASE_SQL_SPLIT_H
 #define RQ_BASE_SQL_SPLIT_H
 
@@ -7,18 +9,33 @@
 
 #include "base/bytes.h"
 
-/* What is known of the statement at hand. {0}: nothing yet. */
+/* The progress in one statement. {0}: at its start. */
 typedef struct sql_split {
-        size_t at;          /* bytes of it that were looked at */
-        bool is_other;      /* it isn't a trigger */
-        bool is_trigger;
-        bool behind_semicolon, behind_end; /* the last tokens, in a trigger */
+        /* Set by the caller, and kept. Up to version 0.6, a load did not recognize a trigger after a byte order mark or
+         * with a vertical tab between its keywords, and took those keywords in any order. */
+        bool has_rules_of_0_6;
+        uint8_t phase;
+        char open;     /* the quote or comment that the text ends in, as sql_lexeme.open */
+        bool is_ahead; /* the text ends in what may be the start of a token */
+        size_t at;     /* the bytes that were read */
 } sql_split;
 
-/* text: the statement from its beginning on, with more of it than the last time. whole: nothing
- * follows the text. True: the statement ends at *ret_size, behind its semicolon, or at the end of
- * the text without one (*ret_open). *s is {0} again. False: more text is needed; if whole, there is
- * no statement left. */
-bool sql_split_next(sql_split *s, rq_bytes text, bool whole, size_t *ret_size, bool *ret_open);
+/* text: from the start of the statement on, and at least as long as in the last call. Returns the size of the statement
+ * with its semicolon, and resets *s. 0: the text ends before that. */
+size_t sql_split_next(sql_split *s, rq_bytes text);
+
+/* The size of the first statement of a complete text, with its semicolon if it has one. */
+static inline size_t sql_split_first(rq_bytes text) { return sql_split_next(&(sql_split) {0}, text) ?: text.size; }
+
+/* Whether the text so far has more than blanks and comments. */
+static inline bool sql_split_has_begun(const sql_split *s) { return s->phase != 0 || s->is_ahead; }
+
+/* Whether it has begun, or ends inside a comment. */
+static inline bool sql_split_is_open(const sql_split *s) { return sql_split_has_begun(s) || s->open != 0; }
+
+/* Whether a semicolon is missing, as in BEGIN INSERT INTO t VALUES(1). rest: follows the first word of a statement that
+ * rq runs without SQLite, such as BEGIN. Such a text must go to SQLite, which rejects it. Other unknown words, as in
+ * COMMIT WORK, don't count, because released versions ignore them. */
+bool sql_hides_statement(rq_bytes rest);
 
 #endif

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
+#include "base/sql_split.h"
 #include "client/show/text.h"
 #include "client/sql/node_sql.h"
 #include "core/sql_context.h"
@@ -216,8 +217,8 @@ void words_complete(void *arg, rq_bytes line, size_t cursor, rq_bytes word, rq_b
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
         if (w->begun != NULL && rq_buf_append_bytes(&text, rq_buf_bytes(w->begun)) < 0)
                 return;
-        statement_scan scan = {0};
-        const bool has_begun = statement_end(&scan, rq_buf_bytes(&text)) == 0 && (scan.begun || scan.inside != 0);
+        sql_split scan = {0};
+        const bool has_begun = sql_split_next(&scan, rq_buf_bytes(&text)) == 0 && sql_split_is_open(&scan);
         if (!has_begun && line.size > 0 && (line.data[0] == '.' || line.data[0] == '\\')) {
                 complete_command(w, rq_bytes_of(line.data, cursor), word, ret_words);
                 return;

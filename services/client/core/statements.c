@@ -6,51 +6,6 @@
 #include "base/sql_rollback.h"
 #include "base/sql_scan.h"
 
-/* CREATE TRIGGER holds statements of its own: it ends with "; END ;". */
-enum { FIRST_WORD, AFTER_EXPLAIN, AFTER_CREATE, PLAIN, IN_TRIGGER, TRIGGER_SEMICOLON, TRIGGER_END };
-
-static int after_word(int state, rq_bytes word) {
-        if ((state == FIRST_WORD || state == AFTER_EXPLAIN) && sql_word_is(word, "create"))
-                return AFTER_CREATE;
-        if (state == FIRST_WORD && sql_word_is(word, "explain"))
-                return AFTER_EXPLAIN;
-        if (state == AFTER_EXPLAIN && (sql_word_is(word, "query") || sql_word_is(word, "plan")))
-                return AFTER_EXPLAIN;
-        if (state == AFTER_CREATE && (sql_word_is(word, "temp") || sql_word_is(word, "temporary")))
-                return AFTER_CREATE;
-        if (state == AFTER_CREATE && sql_word_is(word, "trigger"))
-                return IN_TRIGGER;
-        if (state == TRIGGER_SEMICOLON && sql_word_is(word, "end"))
-                return TRIGGER_END;
-        return state >= IN_TRIGGER ? IN_TRIGGER : PLAIN;
-}
-
-size_t statement_end(statement_scan *scan, rq_bytes text) {
-        while (scan->at < text.size) {
-                if (scan->inside == 0 && scan->trigger == PLAIN)
-                        scan->at = sql_scan_skip_plain(text, scan->at);
-                if (scan->at == text.size)
-                        break;
-                const size_t start = scan->at;
-                const bool resumed = scan->inside != 0;
-                const sql_lexeme lexeme = resumed ? sql_scan_resume(text, start, scan->inside) : sql_scan(text, start);
-                scan->at = lexeme.end;
-                scan->inside = lexeme.open;
-                if (resumed || lexeme.kind == SQL_LEXEME_COMMENT || sql_scan_is_space(text.data[start]))
-                        continue;
-                if (text.data[start] != ';') {
-                        scan->begun = true;
-                        scan->trigger = after_word(scan->trigger, rq_bytes_of(text.data + start, lexeme.end - start));
-                } else if (scan->trigger == IN_TRIGGER || scan->trigger == TRIGGER_SEMICOLON) {
-                        scan->trigger = TRIGGER_SEMICOLON;
-                } else {
-                        *scan = (statement_scan) {0};
-                        return lexeme.end;
-                }
-        }
-        return 0;
-}
-
 /* The next word at *at, or an empty one if something else comes. */
 static rq_bytes next_word(rq_bytes text, size_t *at) {
         const size_t start = sql_scan_skip_space(text, *at);

@@ -1,21 +1,10 @@
-/* Where a statement ends in text that comes line by line. Knows strings, comments and triggers, and no more of SQL. */
+/* Classifies a statement by its first words. base/sql_split.h finds where it ends. */
 #ifndef RQ_CLIENT_CORE_STATEMENTS_H
 #define RQ_CLIENT_CORE_STATEMENTS_H
 
 #include <stdbool.h>
 
 #include "base/bytes.h"
-
-typedef struct statement_scan {
-        size_t at;    /* looked at so far */
-        char inside;  /* the quote or comment that is open, as sql_lexeme.open; 0: none */
-        bool begun;   /* there is more than blanks and comments */
-        int trigger;  /* how much of CREATE TRIGGER ... ; END has come */
-} statement_scan;
-
-/* Looks for the end of the statement at the start of text, which has whole lines (or the last one) and grew since the
- * last call. Returns the size of the statement with its semicolon, and begins anew; 0: more must come. */
-size_t statement_end(statement_scan *scan, rq_bytes text);
 
 typedef enum statement_kind { STATEMENT_EMPTY, STATEMENT_BEGIN, STATEMENT_COMMIT, STATEMENT_ROLLBACK, STATEMENT_SCHEMA,
                               STATEMENT_OTHER } statement_kind;

@@ -6,6 +6,7 @@
 #include "base/sql_pragma.h"
 #include "base/sql_rollback.h"
 #include "base/sql_scan.h"
+#include "base/sql_split.h"
 
 static rq_bytes skip(rq_bytes s, size_t n) { return rq_bytes_of(s.data + n, s.size - n); }
 
@@ -104,58 +105,53 @@ static rq_bytes next_word(rq_bytes *rest) {
         return word;
 }
 
-static rq_bytes savepoint_name(rq_bytes rest) {
-        rq_bytes word = next_word(&rest);
-        return sql_word_is(word, "savepoint") ? next_word(&rest) : word;
+static rq_bytes take_savepoint_name(rq_bytes *rest) {
+        const rq_bytes word = next_word(rest);
+        return sql_word_is(word, "savepoint") ? next_word(rest) : word;
 }
 
-static size_t skip_comments_or_symbol(rq_bytes sql, size_t at) {
-        const size_t end = sql_scan_skip_blanks(sql, at);
-        return end > at ? end : at + 1;
-}
-
-/* Returns what follows the statement at the start, from its semicolon on. In a trigger's body it ends
- * at the first one. */
-static inline rq_bytes skip_statement(rq_bytes rest) {
-        size_t at = 0;
-        while ((at = sql_scan_skip_plain(rest, at)) < rest.size && rest.data[at] != ';')
-                if (rest.data[at] == '\0') /* SQLite stops there */
-                        at = rest.size;
-                else if (sql_scan_is_quote(rest.data[at]))
-                        at = sql_scan(rest, at).end;
-                else
-                        at = skip_comments_or_symbol(rest, at);
-        return skip(rest, at);
+/* Returns what follows the statement at the start. SQLite stops at a NUL. */
+static rq_bytes skip_statement(rq_bytes sql) {
+        const size_t size = sql_split_first(sql);
+        return skip(sql, size > 0 && memchr(sql.data, '\0', size) != NULL ? sql.size : size);
 }
 
 /* Whether the text holds no other statement. */
-static bool is_alone(rq_bytes sql) { return skip_nothing(skip_statement(skip_nothing(sql))).size == 0; }
+static bool is_alone(rq_bytes sql) { return sql_is_empty(skip_statement(skip_nothing(sql))); }
 
-/* word: the first of a statement. rest: follows it. */
-static inline sql_move move_of(rq_bytes word, rq_bytes rest, rq_bytes *ret_name) {
-        *ret_name = (rq_bytes) {0};
+/* Takes the words that say what a statement does to its transaction. */
+static inline sql_move take_move(rq_bytes *rest, rq_bytes *ret_name) {
+        const rq_bytes word = take_word(rest);
         if (is_keyword(word, "begin"))
                 return SQL_BEGIN;
         if (is_keyword(word, "commit") || is_keyword(word, "end"))
                 return SQL_COMMIT;
         if (is_keyword(word, "savepoint") || is_keyword(word, "release")) {
-                *ret_name = savepoint_name(rest);
+                *ret_name = take_savepoint_name(rest);
                 return is_keyword(word, "savepoint") ? SQL_SAVEPOINT : SQL_RELEASE;
         }
         if (!is_keyword(word, "rollback"))
                 return SQL_STAYS;
-        const sql_rollback_form form = sql_rollback_read(&rest);
+        const sql_rollback_form form = sql_rollback_read(rest);
         if (form != SQL_ROLLBACK_IS_PARTIAL)
                 return form == SQL_ROLLBACK_IS_WHOLE ? SQL_ROLLBACK : SQL_STAYS;
-        *ret_name = savepoint_name(rest);
+        *ret_name = take_savepoint_name(rest);
         return SQL_ROLLBACK_TO;
 }
 
+/* at: the text from the statement's first word on. */
+static inline sql_move move_of(rq_bytes at, rq_bytes *ret_name) {
+        rq_bytes name = {0};
+        const sql_move move = take_move(&at, &name);
+        const bool moves = move != SQL_STAYS && !sql_hides_statement(at);
+        *ret_name = moves ? name : (rq_bytes) {0};
+        return moves ? move : SQL_STAYS;
+}
+
 sql_move sql_move_of(rq_bytes sql, rq_bytes *ret_name) {
-        rq_bytes rest = skip_nothing(sql);
-        const rq_bytes word = take_word(&rest);
-        const sql_move move = move_of(word, rest, ret_name);
-        if (move == SQL_STAYS || skip_nothing(skip_statement(rest)).size == 0)
+        const rq_bytes at = skip_nothing(sql);
+        const sql_move move = move_of(at, ret_name);
+        if (move == SQL_STAYS || is_alone(at))
                 return move;
         *ret_name = (rq_bytes) {0};
         return SQL_STAYS;
@@ -217,30 +213,14 @@ uint32_t sql_shape_hash(rq_bytes sql) {
         return hash;
 }
 
-/* sql: follows CREATE. */
-static bool makes_trigger(rq_bytes sql) {
-        const rq_bytes word = next_word(&sql);
-        const bool is_temporary = sql_word_is(word, "temp") || sql_word_is(word, "temporary");
-        return sql_word_is(is_temporary ? next_word(&sql) : word, "trigger");
-}
-
 bool sql_next_statement(sql_walk *w, rq_bytes *ret_at, sql_move *ret_move, rq_bytes *ret_name) {
-        for (rq_bytes rest = skip_nothing(w->rest); rest.size > 0; rest = skip_nothing(rest)) {
-                const bool inside = w->in_trigger;
-                const rq_bytes at = rest, word = take_word(&rest);
-                const sql_move move = move_of(word, rest, ret_name);
-                w->in_trigger = inside ? move != SQL_COMMIT /* its END */
-                                       : is_keyword(word, "create") && makes_trigger(rest);
-                rest = skip_statement(rest);
-                *ret_at = at;
-                *ret_move = move;
-                if (!inside) {
-                        w->rest = rest;
-                        return true;
-                }
-        }
-        w->rest = skip(w->rest, w->rest.size);
-        return false;
+        const rq_bytes at = w->rest = skip_nothing(w->rest);
+        if (at.size == 0)
+                return false;
+        w->rest = skip_statement(at);
+        *ret_at = at;
+        *ret_move = move_of(at, ret_name);
+        return true;
 }
 
 /* holds: gets the text from a statement on. */

@@ -71,7 +71,6 @@ uint32_t sql_shape_hash(rq_bytes sql);
 /* Walks the statements of a text, but for those within a trigger: {.rest = text}. */
 typedef struct sql_walk {
         rq_bytes rest;
-        bool in_trigger;
 } sql_walk;
 
 /* The next one: the text from it on, and as sql_move_of(). false: there is none. */

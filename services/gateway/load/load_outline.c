@@ -36,14 +36,12 @@ static void end_statement(load_outline *o) {
 }
 
 static void take_symbol(load_outline *o, uint8_t c) {
-        size_t size;
-        bool is_open;
         if (c == '(' && !o->is_in_values && !o->is_cut && ends_with_values(o)) {
                 put(o, rq_bytes_text("(...);"));
                 o->is_in_values = true;
         } else if (c == ';' || c == '\0') {
                 put(o, rq_bytes_text(";"));
-                if (o->is_cut || sql_split_next(&o->split, rq_bytes_of(o->text, o->size), false, &size, &is_open))
+                if (o->is_cut || sql_split_next(&o->split, rq_bytes_of(o->text, o->size)) > 0)
                         end_statement(o);
         } else {
                 put(o, rq_bytes_of(&c, 1));

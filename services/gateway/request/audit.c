@@ -407,9 +407,8 @@ void audit_statements(const exchange *ex, rq_bytes run, message_step step) {
         if (step == STEP_BEGIN)
                 add_statement(&s, rq_bytes_text("BEGIN"));
         for (size_t at = 0; statements_next(run, &at, &sql);) {
-                size_t size;
-                bool is_open;
-                while (sql_split_next(&(sql_split) {0}, sql, true, &size, &is_open)) {
+                while (sql.size > 0) {
+                        const size_t size = sql_split_first(sql);
                         add_statement(&s, rq_bytes_of(sql.data, size));
                         sql = rq_bytes_of(sql.data + size, sql.size - size);
                 }

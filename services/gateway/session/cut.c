@@ -56,7 +56,6 @@ size_t cut_run(rq_bytes run, size_t at) {
         for (sql_walk walk = {0}; statements_next(run, &next, &walk.rest); at = next) {
                 const bool was_open = state.open;
                 rq_bytes statement, name;
-                walk.in_trigger = false;
                 for (sql_move move; sql_next_statement(&walk, &statement, &move, &name);)
                         pass(&state, move, name);
                 if (state.open && !was_open)

@@ -13,6 +13,7 @@
 #include "base/json_text.h"
 #include "base/sql_pragma.h"
 #include "base/sql_scan.h"
+#include "base/sql_split.h"
 #include "client/core/statements.h"
 #include "client/show/value.h"
 
@@ -215,7 +216,7 @@ static const char *add_check(builder *b, rq_bytes sql) {
 static const char *add_statements(builder *b, rq_bytes text, const char *(*add_one)(builder *b, rq_bytes sql)) {
         for (size_t at = 0; (at = skip_to_statement(text, at)) < text.size;) {
                 rq_bytes sql = rq_bytes_of(text.data + at, text.size - at);
-                sql.size = statement_end(&(statement_scan) {0}, sql) ?: sql.size;
+                sql.size = sql_split_first(sql);
                 b->offset = at;
                 const char *problem = add_one(b, sql);
                 if (problem != NULL)

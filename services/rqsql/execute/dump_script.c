@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
+#include "base/sql_split.h"
 #include "client/core/answer_tree.h"
 #include "client/core/statements.h"
 
@@ -66,7 +67,7 @@ static bool is_line(const char *line, const char *wanted) {
 typedef enum part { PART_INSIDE, PART_OF_DUMP, PART_LAST, PART_OF_OTHERS } part;
 
 /* Where the lines of a dump are looked at one by one. */
-typedef struct dump_scan { const dump_format *format; statement_scan scan; rq_buf statement; } dump_scan;
+typedef struct dump_scan { const dump_format *format; sql_split scan; rq_buf statement; } dump_scan;
 
 static bool belongs_to(const dump_format *format, rq_bytes text) {
         while (text.size > 0 && strchr(" \t\r\n", text.data[0]) != NULL)
@@ -84,7 +85,7 @@ static part look_at(dump_scan *d, rq_bytes line) {
         if (rq_buf_append_bytes(&d->statement, line) < 0)
                 return PART_OF_OTHERS;
         size_t size;
-        while ((size = statement_end(&d->scan, rq_buf_bytes(&d->statement))) > 0) {
+        while ((size = sql_split_next(&d->scan, rq_buf_bytes(&d->statement))) > 0) {
                 const rq_bytes text = rq_bytes_of(d->statement.data, size);
                 const statement_kind kind = statement_kind_of(text);
                 if (d->format->has_commit && (kind == STATEMENT_COMMIT || kind == STATEMENT_ROLLBACK))
@@ -93,17 +94,17 @@ static part look_at(dump_scan *d, rq_bytes line) {
                         return PART_OF_OTHERS;
                 rq_buf_consume(&d->statement, size);
         }
-        if (d->scan.begun || d->scan.inside != 0)
+        if (sql_split_is_open(&d->scan))
                 return PART_INSIDE;
         d->statement.size = 0; /* blanks */
-        d->scan = (statement_scan) {0};
+        d->scan = (sql_split) {0};
         return PART_OF_DUMP;
 }
 
 /* Whether the input ends with another statement that lacks its semicolon, and not with a truncated one of the dump. */
 static bool ends_with_other(const dump_scan *d) {
         const rq_bytes text = rq_buf_bytes(&d->statement);
-        if (!d->scan.begun || belongs_to(d->format, text))
+        if (!sql_split_has_begun(&d->scan) || belongs_to(d->format, text))
                 return false;
         for (const char *const *start = d->format->statements; *start != NULL; start++)
                 if (strncasecmp((const char *) text.data, *start, text.size) == 0)

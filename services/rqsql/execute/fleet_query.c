@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/sql_scan.h"
+#include "base/sql_split.h"
 #include "base/utf8.h"
 #include "client/core/result_stream.h"
 #include "client/io/document.h"
@@ -254,7 +255,7 @@ static void query_database(fleet_job *job, void *arg) {
 static bool find_statement(session *s, rq_bytes *sql) {
         size_t count = 0;
         for (rq_bytes rest = *sql; rest.size > 0;) {
-                const rq_bytes text = rq_bytes_of(rest.data, statement_end(&(statement_scan) {0}, rest) ?: rest.size);
+                const rq_bytes text = rq_bytes_of(rest.data, sql_split_first(rest));
                 rest = rq_bytes_of(rest.data + text.size, rest.size - text.size);
                 if (statement_kind_of(text) != STATEMENT_EMPTY && count++ == 0)
                         *sql = text;

@@ -1,6 +1,8 @@
 #include "execute/statement.h"
 
 #include "base/cleanup.h"
+#include "base/sql_scan.h"
+#include "base/sql_split.h"
 #include "base/utf8.h"
 #include "client/core/statements.h"
 #include "client/sql/node_sql.h"
@@ -35,8 +37,17 @@ static void run(session *s, rq_bytes sql) {
         (void) node_sql_run(s, &request);
 }
 
-void statement_run(session *s, rq_bytes sql) {
+/* A BEGIN or COMMIT that lacks its semicolon goes to the node, which reports the syntax error. */
+static statement_kind checked_kind(rq_bytes sql) {
         const statement_kind kind = statement_kind_of(sql);
+        if (kind != STATEMENT_BEGIN && kind != STATEMENT_COMMIT)
+                return kind;
+        const size_t at = sql_scan_skip_word(sql, sql_scan_skip_space(sql, 0));
+        return sql_hides_statement(rq_bytes_of(sql.data + at, sql.size - at)) ? STATEMENT_OTHER : kind;
+}
+
+void statement_run(session *s, rq_bytes sql) {
+        const statement_kind kind = checked_kind(sql);
         const size_t valid = utf8_valid_prefix(sql);
         if (kind == STATEMENT_EMPTY)
                 return;

@@ -14,7 +14,7 @@
 
 void input_drop(input *in) {
         in->text.size = 0;
-        in->scan = (statement_scan) {0};
+        in->scan = (sql_split) {0};
 }
 
 static bool is_word(rq_bytes line, const char *word) {
@@ -105,7 +105,7 @@ void input_take(input *in, session *s, rq_bytes lines) {
         in->line++;
         if (!input_is_open(in)) {
                 in->text.size = 0;
-                in->scan = (statement_scan) {0};
+                in->scan = (sql_split) {0};
                 s->line = in->line;
                 if (take_command(s, lines))
                         return;
@@ -121,7 +121,8 @@ void input_take(input *in, session *s, rq_bytes lines) {
         bool has_run = false, has_failed = false;
         while (!s->stop && !s->abandon) {
                 const bool was_open = input_is_open(in);
-                const size_t size = statement_end(&in->scan, rq_bytes_of(in->text.data + start, in->text.size - start));
+                const rq_bytes rest = rq_bytes_of(in->text.data + start, in->text.size - start);
+                const size_t size = sql_split_next(&in->scan, rest);
                 if (!was_open)
                         in->first = in->line;
                 s->line = in->first;
@@ -139,7 +140,7 @@ void input_take(input *in, session *s, rq_bytes lines) {
 }
 
 void input_end(input *in, session *s) {
-        if (in->scan.begun && !s->stop && !s->abandon) {
+        if (sql_split_has_begun(&in->scan) && !s->stop && !s->abandon) {
                 s->line = in->first;
                 if (s->echo)
                         echo(s, rq_buf_bytes(&in->text));

@@ -2,12 +2,12 @@
 #ifndef RQ_RQSQL_INTERPRETER_INPUT_H
 #define RQ_RQSQL_INTERPRETER_INPUT_H
 
-#include "client/core/statements.h"
+#include "base/sql_split.h"
 #include "client/session/session.h"
 
 typedef struct input {
         rq_buf text;            /* the statement that has begun */
-        statement_scan scan;
+        sql_split scan;
         size_t line, first;     /* lines read; where the statement begins */
 } input;
 
@@ -15,7 +15,7 @@ typedef struct input {
 void input_take(input *in, session *s, rq_bytes lines);
 
 /* Whether a statement has begun. */
-static inline bool input_is_open(const input *in) { return in->scan.begun || in->scan.inside != 0; }
+static inline bool input_is_open(const input *in) { return sql_split_is_open(&in->scan); }
 
 /* Forgets what has begun. */
 void input_drop(input *in);

@@ -2,7 +2,11 @@
 
 #include <strings.h>
 
+#include "base/sql_pragma.h"
+#include "base/sql_rollback.h"
+#include "base/sql_split.h"
 #include "core/sql_text.h"
+#include "feature_levels.h"
 
 static sql_token next(rq_bytes sql, size_t *at) { return sql_text_next_token(sql, at); }
 static bool is_sign(sql_token t, char sign) { return t.kind == SQL_TOKEN_OTHER && t.text.data[0] == sign; }
@@ -13,7 +17,9 @@ static bool is_one_of(sql_token t, const char *const *words) {
         return *words != NULL;
 }
 
-static dump_part judge_pragma(rq_bytes sql, size_t at) {
+static rq_bytes after(rq_bytes sql, size_t at) { return rq_bytes_of(sql.data + at, sql.size - at); }
+
+static dump_part judge_setting(rq_bytes name, bool is_off) {
         static const char *const settings[] = {
                 "analysis_limit",     "auto_vacuum",        "automatic_index",      "busy_timeout",
                 "cache_size",         "cache_spill",        "cell_size_check",      "checkpoint_fullfsync",
@@ -26,17 +32,37 @@ static dump_part judge_pragma(rq_bytes sql, size_t at) {
                 "synchronous",        "temp_store",         "temp_store_directory", "threads",
                 "trusted_schema",     "wal_autocheckpoint", "wal_checkpoint",       NULL,
         };
+        if (sql_word_is(name, "writable_schema"))
+                return is_off ? DUMP_SCHEMA_WRITTEN : DUMP_SETTING;
+        return is_one_of((sql_token) { SQL_TOKEN_WORD, name }, settings) ? DUMP_SETTING : DUMP_STATEMENT;
+}
+
+/* Versions up to 0.6 read only the first tokens. So they accept malformed pragmas, such as encoding=UTF-8. */
+static dump_part judge_pragma_of_0_6(rq_bytes sql, size_t at) {
         static const char *const off[] = { "off", "0", "no", "false", "reset", NULL };
         sql_token name = next(sql, &at), sign = next(sql, &at);
         if (is_sign(sign, '.')) { /* main.page_size */
                 name = next(sql, &at);
                 sign = next(sql, &at);
         }
-        if (sql_token_is(name, "writable_schema"))
-                return (is_sign(sign, '=') || is_sign(sign, '(')) && is_one_of(next(sql, &at), off)
-                               ? DUMP_SCHEMA_WRITTEN
-                               : DUMP_SETTING;
-        return is_one_of(name, settings) ? DUMP_SETTING : DUMP_STATEMENT;
+        return judge_setting(name.text, (is_sign(sign, '=') || is_sign(sign, '(')) && is_one_of(next(sql, &at), off));
+}
+
+static dump_part judge_pragma(rq_bytes sql, size_t at, bool is_current) {
+        sql_pragma pragma;
+        if (is_current && sql_pragma_read(sql, &pragma))
+                return judge_setting(pragma.name,
+                                     pragma.has_value && sql_pragma_boolean(pragma.value) != SQL_BOOLEAN_ON);
+        return is_current && sql_hides_statement(after(sql, at)) ? DUMP_STATEMENT : judge_pragma_of_0_6(sql, at);
+}
+
+/* Versions up to 0.6 miss the TO after a transaction's name. */
+static bool is_partial_rollback(rq_bytes sql, size_t at, bool is_current) {
+        rq_bytes rest = after(sql, at);
+        if (is_current)
+                return sql_rollback_read(&rest) == SQL_ROLLBACK_IS_PARTIAL;
+        const sql_token word = next(sql, &at);
+        return sql_token_is(sql_token_is(word, "transaction") ? next(sql, &at) : word, "to");
 }
 
 static bool is_statistics(sql_token name) {
@@ -113,7 +139,8 @@ static dump_part judge_change(rq_bytes sql, size_t at, bool is_delete, dump_tabl
         return is_schema && is_virtual_table(sql, at, ret_table) ? DUMP_VIRTUAL_TABLE : DUMP_STATEMENT;
 }
 
-dump_part sql_dump_judge(rq_bytes statement, dump_table *ret_table) {
+dump_part sql_dump_judge(rq_bytes statement, uint32_t level, dump_table *ret_table) {
+        const bool is_current = level >= SQL_RULES_0_7;
         size_t at = 0;
         sql_token word = next(statement, &at);
         if (sql_token_is(word, "insert") || sql_token_is(word, "replace"))
@@ -122,18 +149,15 @@ dump_part sql_dump_judge(rq_bytes statement, dump_table *ret_table) {
                 return judge_change(statement, at, true, ret_table);
         if (sql_token_is(word, "create"))
                 return judge_create(statement, at);
-        if (sql_token_is(word, "begin"))
-                return DUMP_BEGIN;
-        if (sql_token_is(word, "commit") || sql_token_is(word, "end"))
-                return DUMP_COMMIT;
         if (sql_token_is(word, "pragma"))
-                return judge_pragma(statement, at);
-        if (!sql_token_is(word, "rollback"))
+                return judge_pragma(statement, at, is_current);
+        if (sql_token_is(word, "rollback"))
+                return is_partial_rollback(statement, at, is_current) ? DUMP_STATEMENT : DUMP_ROLLBACK;
+        const bool begins = sql_token_is(word, "begin"),
+                   ends = sql_token_is(word, "commit") || sql_token_is(word, "end");
+        if ((!begins && !ends) || (is_current && sql_hides_statement(after(statement, at))))
                 return DUMP_STATEMENT;
-        word = next(statement, &at);
-        if (sql_token_is(word, "transaction"))
-                word = next(statement, &at);
-        return sql_token_is(word, "to") ? DUMP_STATEMENT : DUMP_ROLLBACK;
+        return begins ? DUMP_BEGIN : DUMP_COMMIT;
 }
 
 bool sql_dump_makes(rq_bytes create_virtual_table, rq_bytes name) {

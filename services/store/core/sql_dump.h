@@ -28,9 +28,9 @@ typedef enum dump_part {
 /* Both as they stand in the text, where a quote is doubled. Borrowed from the statement. */
 typedef struct dump_table { rq_bytes name, sql; } dump_table;
 
-/* statement: one statement, perhaps behind comments. *ret_table: for DUMP_VIRTUAL_TABLE the table;
- * for DUMP_STATISTICS its name. */
-dump_part sql_dump_judge(rq_bytes statement, dump_table *ret_table);
+/* statement: one statement, perhaps behind comments. level: the load's feature level. *ret_table: for
+ * DUMP_VIRTUAL_TABLE the table; for DUMP_STATISTICS its name. */
+dump_part sql_dump_judge(rq_bytes statement, uint32_t level, dump_table *ret_table);
 
 /* Whether CREATE VIRTUAL TABLE makes the table of this name. Both are without doubled quotes. */
 bool sql_dump_makes(rq_bytes create_virtual_table, rq_bytes name);

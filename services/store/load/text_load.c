@@ -155,7 +155,7 @@ static bool is_known(text_load *l, rq_bytes sql) {
 static bool take_part_of_dump(text_load *l, rq_bytes sql) {
         dump_table table;
         const uint64_t begins_at = l->problem->at + sql_scan_skip_blanks(l->problem->sql, 0);
-        switch (sql_dump_judge(sql, &table)) {
+        switch (sql_dump_judge(sql, l->c->level, &table)) {
         case DUMP_STATEMENT:
                 return is_known(l, sql);
         case DUMP_BEGIN:
@@ -239,25 +239,28 @@ static void take_statement(text_load *l, rq_bytes sql, uint64_t at, bool is_open
 
 /* --- the text -------------------------------------------------------------------- */
 
-/* Runs the statements of the file. It reads in growing pieces, since a long literal is looked at
- * from its beginning each time. */
+/* Runs the statements of the file. It reads in growing chunks, since a long word is scanned from its beginning each
+ * time. */
 static void run_text(text_load *l) {
         static const char too_long[] =
                 "a statement of the load is larger than the limit of 64 MiB: export it with fewer rows for each INSERT";
         RQ_CLEANUP(rq_buf_done) rq_buf text = {0};
-        sql_split split = {0};
+        sql_split split = { .has_rules_of_0_6 = l->c->level < SQL_RULES_0_7 };
         uint64_t at = 0;
-        bool whole = false, is_open;
+        bool whole = false;
         while (load_goes_on(l->problem)) {
-                size_t size, done = 0, end;
-                while (load_goes_on(l->problem) &&
-                       sql_split_next(&split, rq_bytes_of(text.data + done, text.size - done), whole, &end, &is_open)) {
-                        rq_bytes sql = rq_bytes_of(text.data + done, end);
-                        if (end > SQL_LOAD_STATEMENT_BYTES_MAX)
+                size_t size, done = 0;
+                while (load_goes_on(l->problem) && done < text.size) {
+                        rq_bytes sql = rq_bytes_of(text.data + done, text.size - done);
+                        const size_t end = sql_split_next(&split, sql);
+                        if (end == 0 && !whole)
+                                break;
+                        sql.size = end ?: sql.size;
+                        if (sql.size > SQL_LOAD_STATEMENT_BYTES_MAX)
                                 load_refuse(l->problem, too_long);
                         else
-                                take_statement(l, sql, at - text.size + done, is_open);
-                        done += end;
+                                take_statement(l, sql, at - text.size + done, end == 0);
+                        done += sql.size;
                 }
                 if (done > 0)
                         rq_buf_consume(&text, done);

@@ -369,5 +369,16 @@ def lost_words_in_a_rollback(c):
     c.check(query(node, "SELECT count(*) FROM t") == [(3,)], "all three transactions have committed")
 
 
+def a_missing_semicolon(c):
+    """The gateway runs BEGIN, COMMIT and savepoints itself. It must not drop a statement that follows without a semicolon."""
+    node = c.node("a")
+    node.wait_ready()
+    write(node, "CREATE TABLE t(v)")
+    for before, text in (("SELECT 1", "BEGIN"), ("SELECT 1", "SAVEPOINT a"), ("BEGIN", "COMMIT"), ("SAVEPOINT a", "RELEASE a"), ("SAVEPOINT a", "ROLLBACK TO a")):
+        said = Stream(node).send(execute(before), execute(text + "\nINSERT INTO t VALUES(1)"), execute("INSERT INTO t VALUES(?)", text), execute("COMMIT"))
+        c.check(codes(said)[:3] == [None, "SQLITE_ERROR", None] and (codes(said)[3] is None) == (before != "SELECT 1"), "%s: %s" % (text, said))
+    c.check(query(node, "SELECT count(*) FROM t") == [(5,)], "the errors have neither begun nor ended a transaction")
+
+
 if __name__ == "__main__":
-    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, unknown_writes, new_gateway, at_another_node, commits_with_a_key, sequences_with_a_key, another_leader, recovered, what_nothing_heeds, lost_words_in_a_rollback), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, unknown_writes, new_gateway, at_another_node, commits_with_a_key, sequences_with_a_key, another_leader, recovered, what_nothing_heeds, lost_words_in_a_rollback, a_missing_semicolon), cases.Case, cases.arguments(__doc__).parse_args()))

@@ -6,19 +6,20 @@
 #include <stdio.h>
 #include <cmocka.h>
 
+#include "base/sql_split.h"
 #include "core/statements.h"
 
 /* Feeds text line by line, and wants the statements that are named, each without what surrounds it. */
 static void expect(const char *text, const char *const *wanted) {
         char so_far[4096] = "";
         size_t start = 0, size = 0;
-        statement_scan scan = {0};
+        sql_split scan = {0};
         while (*text != '\0') {
                 const size_t line = strcspn(text, "\n") + (text[strcspn(text, "\n")] == '\n');
                 memcpy(so_far + size, text, line);
                 size += line;
                 text += line;
-                for (size_t end; (end = statement_end(&scan, rq_bytes_of(so_far + start, size - start))) > 0;
+                for (size_t end; (end = sql_split_next(&scan, rq_bytes_of(so_far + start, size - start))) > 0;
                      start += end) {
                         char found[4096];
                         assert_non_null(*wanted);

@@ -5,6 +5,7 @@
 #include <cmocka.h>
 
 #include "core/sql_dump.h"
+#include "feature_levels.h"
 
 static void test_parts(void **state) {
         static const struct { const char *sql; dump_part part;
@@ -17,6 +18,11 @@ static void test_parts(void **state) {
                 { "ROLLBACK TRANSACTION", DUMP_ROLLBACK },
                 { "ROLLBACK TO a", DUMP_STATEMENT },
                 { "ROLLBACK TRANSACTION TO SAVEPOINT a", DUMP_STATEMENT },
+                { "ROLLBACK SAVEPOINT a", DUMP_ROLLBACK },
+                { "COMMIT WORK; INSERT", DUMP_COMMIT },
+                { "PRAGMA encoding=UTF-8;", DUMP_SETTING },
+                { "PRAGMA journal_mode=DELETE;", DUMP_SETTING },
+                { "PRAGMA writable_schema=RESET;", DUMP_SCHEMA_WRITTEN },
                 { "SAVEPOINT a", DUMP_STATEMENT },
                 { "SELECT 'BEGIN'", DUMP_STATEMENT },
                 { "PRAGMA foreign_keys=OFF;", DUMP_SETTING },
@@ -58,11 +64,28 @@ static void test_parts(void **state) {
         (void) state;
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
                 dump_table table = {0};
-                if (sql_dump_judge(rq_bytes_text(cases[i].sql), &table) != cases[i].part)
-                        fail_msg("%s", cases[i].sql);
+                for (uint32_t level = SQL_RULES_0_6; level <= SQL_RULES_0_7; level++)
+                        if (sql_dump_judge(rq_bytes_text(cases[i].sql), level, &table) != cases[i].part)
+                                fail_msg("%s", cases[i].sql);
                 if (cases[i].part == DUMP_VIRTUAL_TABLE)
                         assert_true(rq_bytes_equal(table.name, rq_bytes_text("a")) &&
                                     rq_bytes_equal(table.sql, rq_bytes_text("CREATE VIRTUAL TABLE a USING b")));
+        }
+}
+
+static void test_parts_by_level(void **state) {
+        static const struct { const char *sql; dump_part now, in_0_6; } cases[] = {
+                { "BEGIN TRANSACTION\nINSERT INTO t VALUES(1);", DUMP_STATEMENT, DUMP_BEGIN },
+                { "COMMIT DROP TABLE t;", DUMP_STATEMENT, DUMP_COMMIT },
+                { "PRAGMA foreign_keys=OFF\nDELETE FROM t;", DUMP_STATEMENT, DUMP_SETTING },
+                { "PRAGMA writable_schema=0x0", DUMP_SCHEMA_WRITTEN, DUMP_SETTING },
+                { "ROLLBACK TRANSACTION t TO a", DUMP_STATEMENT, DUMP_ROLLBACK },
+        };
+        (void) state;
+        for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+                const rq_bytes sql = rq_bytes_text(cases[i].sql);
+                assert_int_equal(sql_dump_judge(sql, SQL_RULES_0_7, &(dump_table) {0}), cases[i].now);
+                assert_int_equal(sql_dump_judge(sql, SQL_RULES_0_6, &(dump_table) {0}), cases[i].in_0_6);
         }
 }
 
@@ -82,6 +105,7 @@ static void test_names(void **state) {
 }
 
 int main(void) {
-        const struct CMUnitTest tests[] = { cmocka_unit_test(test_parts), cmocka_unit_test(test_names) };
+        const struct CMUnitTest tests[] = { cmocka_unit_test(test_parts), cmocka_unit_test(test_parts_by_level),
+                                            cmocka_unit_test(test_names) };
         return cmocka_run_group_tests_name("sql_dump", tests, NULL, NULL);
 }

@@ -447,6 +447,29 @@ static void test_parameters_are_refused(void **state) {
         bed_close(&b);
 }
 
+/* Version 0.6 skipped the statement after a missing semicolon, and split a trigger after a byte order mark. */
+static void test_statements_end_as_in_sqlite(void **state) {
+        static const char *const hiding[] = { "BEGIN\nDROP TABLE t; COMMIT;", "BEGIN; COMMIT\nDROP TABLE t;",
+                                              "PRAGMA foreign_keys=OFF\nDROP TABLE t;" };
+        static const char trigger[] = "SELECT 1;\xef\xbb\xbf" "CREATE TRIGGER a AFTER INSERT ON t BEGIN SELECT 1; END;";
+        bed b;
+        (void) state;
+        bed_open(&b);
+        takes(&b, "CREATE TABLE t(x);");
+        for (size_t i = 0; i < sizeof hiding / sizeof hiding[0]; i++) {
+                entry_set_level(&b.context, SQL_RULES_0_6);
+                takes(&b, hiding[i]);
+                entry_set_level(&b.context, SQL_RULES_0_7);
+                refuses(&b, hiding[i], "near \"DROP\": syntax error");
+        }
+        assert_int_equal(tables(&b), 1);
+        entry_set_level(&b.context, SQL_RULES_0_6);
+        refuses(&b, trigger, "incomplete input");
+        entry_set_level(&b.context, SQL_RULES_0_7);
+        takes(&b, trigger);
+        bed_close(&b);
+}
+
 /* What is in logs of version 0.1 comes to the same as there. */
 static void test_by_the_rules_of_old(void **state) {
         bed b;
@@ -688,6 +711,7 @@ int main(void) {
                 cmocka_unit_test(test_what_else_dumps_hold),
                 cmocka_unit_test(test_settings_hold_for_the_load),
                 cmocka_unit_test(test_parameters_are_refused),
+                cmocka_unit_test(test_statements_end_as_in_sqlite),
                 cmocka_unit_test(test_by_the_rules_of_old),
                 cmocka_unit_test(test_its_rights_end_with_it),
                 cmocka_unit_test(test_the_budget_is_each_statements),
