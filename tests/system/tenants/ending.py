@@ -259,7 +259,7 @@ def lock_holders_at_the_limit_of_pending_writes(c: cases.Case) -> None:
         step, roll_back = form(tenant)
         with ThreadPoolExecutor() as pool, without_quorum(admin):
             retries = [retry() for _ in range(limit)]
-            wait_for("the limit", LONG, lambda: row_of(admin, "pending_writes")["used"] == limit)
+            wait_for("the limit", LONG, lambda: row_of(admin, "pending_writes")["used"] >= limit)    # an entry of the node's own may use the reserve
             commit = commit_at_limit(pool, admin, "pending_writes", step) if commits else roll_back()
         if commits:
             check_rolled_back(c, tenant, form, commit)
