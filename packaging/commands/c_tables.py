@@ -128,3 +128,12 @@ def proxy_header(declaration: Declaration) -> str:
     flags = _macro("PROXY_FLAGS", ((option.name, option.value, option.default, option.help) for option in declaration.options if option.value))
     actions = _macro("PROXY_ACTIONS", ((option.name, option.help) for option in declaration.options if not option.value))
     return _file(declaration, "The flags of rq-proxy.", f"/* X(id, name, value, default, help) */\n{flags}\n/* X(id, name, help) */\n{actions}", "RQ_PROXY_FLAG_TABLE_H")
+
+
+def doctor_header(declaration: Declaration) -> str:
+    rows = _macro("DOCTOR_OPTIONS", ((option.name, option.value) for option in declaration.options))
+    entries = (textwrap.wrap(option.help, 80, initial_indent=f"  --{option.name} {option.value}".ljust(21) + " ", subsequent_indent=" " * 22, break_on_hyphens=False)
+               for option in declaration.options)
+    lines = "\n".join(INDENT + json.dumps(line + "\n") for entry in entries for line in entry)
+    return _file(declaration, "The options of rqd doctor. Only main.c includes this.",
+                 f"/* X(id, name, value) */\n{rows}\nstatic const char options_help[] =\n{lines};\n", "RQ_DOCTOR_OPTION_TABLE_H")

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
+TEMPLATES = ROOT / "packaging/commands/templates"
 COMPLETED_BY_NAME = {"FILE": "file", "DIR": "directory", "DATA_DIR": "directory"}
 
 

@@ -1,4 +1,4 @@
-"""Generates the option tables, man pages and shell completions of rqctl, rqsql and rq-proxy, or checks that they are current."""
+"""Generates the option tables, man pages and shell completions of rqctl, rqsql, rq-proxy and rqd doctor, or checks that they are current."""
 
 import argparse
 import sys
@@ -16,6 +16,7 @@ def generated_files() -> dict[str, str]:
     rqctl = declarations.read("services/rqctl/commands.toml")
     rqsql = declarations.read("services/rqsql/options.toml")
     proxy = declarations.read("services/proxy/flags.toml")
+    doctor = declarations.read("services/doctor/options.toml")
     for own in (rqctl, rqsql):
         declarations.check_disjoint(own, connection)
     files = {
@@ -24,6 +25,8 @@ def generated_files() -> dict[str, str]:
         "services/rqctl/task/tasks.h": c_tables.rqctl_header(rqctl),
         "services/rqsql/option_table.h": c_tables.rqsql_header(rqsql),
         "services/proxy/state/flag_table.h": c_tables.proxy_header(proxy),
+        "services/doctor/option_table.h": c_tables.doctor_header(doctor),
+        "packaging/man/rqd-doctor.8.in": man_pages.doctor(doctor),
         "packaging/man/rqctl.1.in": man_pages.rqctl(rqctl, connection),
         "packaging/man/rqsql.1.in": man_pages.rqsql(rqsql, connection),
         "packaging/man/rq-proxy.8.in": man_pages.proxy(proxy),
@@ -34,6 +37,8 @@ def generated_files() -> dict[str, str]:
         files[f"packaging/completion/{program.name}.bash"] = completions.bash(program)
         files[f"packaging/completion/_{program.name}"] = completions.zsh(program)
         files[f"packaging/completion/{program.name}.fish"] = completions.fish(program)
+    for name, text in completions.rqd_templates(Program("rqd", doctor.source, doctor.options, [])).items():
+        files[f"packaging/completion/{name}"] = text
     return files
 
 

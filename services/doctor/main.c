@@ -13,6 +13,20 @@
 #include "io/checks.h"
 #include "io/print.h"
 #include "log/log.h"
+#include "option_table.h"
+
+typedef enum option_id {
+#define X(id, ...) OPTION_##id,
+        DOCTOR_OPTIONS(X)
+#undef X
+        OPTION_COUNT
+} option_id;
+
+static const struct { const char *name, *value_name; } options[OPTION_COUNT] = {
+#define X(id, ...) { __VA_ARGS__ },
+        DOCTOR_OPTIONS(X)
+#undef X
+};
 
 typedef struct wishes { bool json, quick, help; const char *credentials, *ca, *cert, *key; } wishes;
 
@@ -33,30 +47,36 @@ static const char *value_of(char **argv, int *i, const char *name) {
         return word[size] == '\0' && argv[*i + 1] != NULL ? argv[++*i] : NULL;
 }
 
+/* Whether argv[*i] is one of the doctor's options. If so, its entry in values is no longer NULL. */
+static bool take_option(char **argv, int *i, const char *values[static OPTION_COUNT]) {
+        for (size_t id = 0; id < OPTION_COUNT; id++) {
+                const char *value = options[id].value_name[0] != '\0'     ? value_of(argv, i, options[id].name)
+                                    : is_flag(argv[*i], options[id].name) ? ""
+                                                                          : NULL;
+                if (value != NULL) {
+                        values[id] = value;
+                        return true;
+                }
+        }
+        return false;
+}
+
 /* Takes our own flags out of argv. */
 static void take_wishes(int *argc, char **argv, wishes *w) {
+        const char *values[OPTION_COUNT] = {0};
+        bool help = false;
         int kept = 1;
         for (int i = 1; i < *argc; i++) {
-                const char *value;
-                if ((value = value_of(argv, &i, "credentials")) != NULL)
-                        w->credentials = value;
-                else if ((value = value_of(argv, &i, "ca-cert")) != NULL)
-                        w->ca = value;
-                else if ((value = value_of(argv, &i, "client-cert")) != NULL)
-                        w->cert = value;
-                else if ((value = value_of(argv, &i, "client-key")) != NULL)
-                        w->key = value;
-                else if (is_flag(argv[i], "json"))
-                        w->json = true;
-                else if (is_flag(argv[i], "quick"))
-                        w->quick = true;
-                else if (is_flag(argv[i], "help") || is_flag(argv[i], "h"))
-                        w->help = true;
-                else
+                if (is_flag(argv[i], "help") || is_flag(argv[i], "h"))
+                        help = true;
+                else if (!take_option(argv, &i, values))
                         argv[kept++] = argv[i];
         }
         argv[kept] = NULL;
         *argc = kept;
+        *w = (wishes) { .json = values[OPTION_JSON] != NULL, .quick = values[OPTION_QUICK] != NULL, .help = help,
+                        .credentials = values[OPTION_CREDENTIALS], .ca = values[OPTION_CA_CERT],
+                        .cert = values[OPTION_CLIENT_CERT], .key = values[OPTION_CLIENT_KEY] };
 }
 
 static void print_help(void) {
@@ -69,17 +89,8 @@ static void print_help(void) {
                       "Takes the same flags, configuration file and environment as the node (rqd\n"
                       "--help). Without any, it checks the packaged node: /etc/rq/rq.conf, /run/rq and\n"
                       "/var/lib/rq.\n"
-                      "\n"
-                      "  --json              print the results as JSON\n"
-                      "  --quick             skip the disk benchmark, the log and the page checksums\n"
-                      "  --credentials FILE  name:password of a user with the \"status\" permission,\n"
-                      "                      for nodes that use -auth\n"
-                      "  --ca-cert FILE      CA of the nodes' HTTPS certificates, used with\n"
-                      "                      --credentials (default: -http-ca-cert)\n"
-                      "  --client-cert FILE, --client-key FILE\n"
-                      "                      client certificate, for nodes with -http-verify-client\n"
-                      "\n"
-                      "Exit codes: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN\n");
+                      "\n%s\n"
+                      "Exit codes: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN\n", options_help);
 }
 
 static void check_config(findings *f, const rq_config *config) {

@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-COPIED = ("packaging/commands", "packaging/completion", "packaging/man", "services/client", "services/proxy", "services/rqctl", "services/rqsql")
+COPIED = ("packaging/commands", "packaging/completion", "packaging/man", "services/client", "services/doctor", "services/proxy", "services/rqctl", "services/rqsql")
 SOURCE = "services/rqctl/commands.toml"
 COMMAND = '[[group.command]]\nname = "debug probe"\narguments = "FILE [on|off]"\nhelp = "a probe"\nrun = "control_probe"\n'
 OPTION = '[[option]]\nname = "depth"\nvalue = "N"\ncommands = ["debug probe"]\nhelp = "how deep"\n'

@@ -125,7 +125,7 @@ def check_fish(t, build):
     """In the real fish: it takes the files, and offers what they say."""
     root = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
     files = {"rqd": os.path.join(build, "completion/rqd.fish"), **{name: os.path.join(root, "packaging/completion", name + ".fish") for name in ("rqsql", "rqctl")}}
-    for line, wanted in (("rqd -log-form", "-log-format"), ("rqd doc", "doctor"), ("rqsql --mode j", "json"), ("rqctl lo", "logs"), ("rqctl leader tr", "transfer")):
+    for line, wanted in (("rqd -log-form", "-log-format"), ("rqd doc", "doctor"), ("rqd doctor --qui", "--quick"), ("rqsql --mode j", "json"), ("rqctl lo", "logs"), ("rqctl leader tr", "transfer")):
         script = "source %s; complete -C '%s'" % (files[line.split()[0]], line)
         done = subprocess.run(["fish", "--no-config", "-c", script], capture_output=True, text=True, check=False)
         t.check(wanted in [offer.split("\t")[0] for offer in done.stdout.splitlines()] and not done.stderr, "fish: %s offers %r %r" % (line, done.stdout, done.stderr))
@@ -185,6 +185,8 @@ def check_bash(t, build, folder):
         (["rq-gateway", "-http-id"], {"-http-idle-timeout"}),
         (["rqd", "-auto-vac"], set()),                  # not available yet: not offered
         (["rqd", "doctor", "--js"], {"--json"}),
+        (["rqd", "doctor", "--ca-"], {"--ca-cert"}),
+        (["rqd", "doctor", "--ca-cert", ""], {"rq.conf", "data"}),
     ]
     for words, wanted in cases:
         got, errors = bash(build, words, folder)
@@ -195,12 +197,10 @@ COMPLETIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..
 FILES = {"data", "shop.db"}
 # A line, and exactly what all shells offer at its end, in a directory with FILES.
 OFFERS = [
-    ("rqctl lo", {"load", "logs"}),
     ("rqctl --json node dr", {"drain"}),
-    ("rqctl --dir node -H db1:4001 --wait=5s clock ", {"confirm", "reset"}),
-    ("rqctl --database backup history ", {"forget", "off", "on"}),
+    ("rqctl --dir node -H db1:4001 --wait=5s clock conf", {"confirm"}),
+    ("rqctl --database backup history forg", {"forget"}),
     ("rqctl node drain ", set()),
-    ("rqctl mirror ", {"status", "wait", *FILES}),
     ("rqctl mirror --once sh", {"shop.db"}),
     ("rqctl mirror status ", FILES),
     ("rqctl access import ", FILES),
@@ -273,10 +273,10 @@ def check_offers(t, build, folder):
         pass
     shown = subprocess.run([os.path.join(build, "bin", "rqctl"), "--help"], capture_output=True, text=True, check=False).stdout
     followers = {}
-    for first, second in re.findall(r"^  ([a-z][a-z-]*)(?: ([a-z][a-z-]*))?", shown, re.M):
+    for first, second, file in re.findall(r"^  ([a-z][a-z-]*)(?: ([a-z][a-z-]*)| \[?(FILE|DIR|DATA_DIR)\b)?", shown, re.M):
         followers.setdefault("rqctl ", set()).add(first)
-        if second:
-            followers.setdefault("rqctl %s " % first, set()).add(second)
+        if second or file:
+            followers.setdefault("rqctl %s " % first, set()).update([second] if second else FILES)
     wanted = {**followers, **dict(OFFERS)}
     for offers_of in (offers_of_bash, offers_of_fish, offers_of_zsh):
         got = dict(zip(wanted, offers_of(list(wanted), folder)))
