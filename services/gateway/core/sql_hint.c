@@ -8,7 +8,7 @@
 #include "base/sql_scan.h"
 #include "base/sql_split.h"
 
-static rq_bytes skip(rq_bytes s, size_t n) { return rq_bytes_of(s.data + n, s.size - n); }
+static rq_bytes skip(rq_bytes s, size_t n) { return n == 0 ? s : rq_bytes_of(s.data + n, s.size - n); }
 
 /* Skips blanks, comments and empty statements. */
 static inline rq_bytes skip_nothing(rq_bytes s) {
