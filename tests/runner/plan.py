@@ -88,8 +88,8 @@ def one_file_forms(row: dict[str, Any]) -> list[dict[str, Any]]:
 def threads_form(row: dict[str, Any]) -> dict[str, Any]:
     """The suite's run under ThreadSanitizer, which --long does not extend."""
     needs = ["programs under ThreadSanitizer" if name == "programs" else name for name in row.get("needs", ["programs", "packages"])]
-    return {"name": row["name"] + " (ThreadSanitizer)", "tier": "full", "needs": needs,
-            "run": "tests/runner/races.py env -u RQ_TEST_TIMED %s %s" % (row["run"].replace("{rqd}", "build-threads/bin/rqd"), row["threads"])}
+    return {"name": row["name"] + " (ThreadSanitizer)", "tier": "full", "part": "sanitizers", "needs": needs,
+            "run": "tests/runner/races.py %s %s" % (row["run"].replace("{rqd}", "build-threads/bin/rqd"), row["threads"])}
 
 
 def read_suites() -> dict[str, Any]:

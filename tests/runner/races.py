@@ -3,7 +3,8 @@
 
 usage: races.py COMMAND...
 
-The reports go to files, because the tests kill their services and so never see an exit code.
+The reports go to files, because the tests kill their services and so never see an exit code. Bounds on
+elapsed time are turned off, because these programs are many times slower.
 """
 
 import os
@@ -16,7 +17,8 @@ import tempfile
 def main() -> int:
     with tempfile.TemporaryDirectory() as directory:
         options = "log_path=%s/race %s" % (directory, os.environ.get("TSAN_OPTIONS", ""))
-        code = subprocess.run(sys.argv[1:], env=os.environ | {"TSAN_OPTIONS": options}, check=False).returncode
+        env = {name: value for name, value in os.environ.items() if name != "RQ_TEST_TIMED"} | {"TSAN_OPTIONS": options}
+        code = subprocess.run(sys.argv[1:], env=env, check=False).returncode
         reports = [path.read_text(encoding="utf-8", errors="replace") for path in pathlib.Path(directory).iterdir()]
     for report in reports:
         summaries = [line for line in report.splitlines() if line.startswith("SUMMARY: ")]

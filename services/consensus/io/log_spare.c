@@ -253,10 +253,11 @@ rq_err log_spare_new(const log_io *io, int dir_fd, uint64_t segment_bytes, log_s
 }
 
 rq_err log_spare_start(log_spare *s) {
-        if (pthread_create(&s->thread, NULL, run, s) != 0)
-                return RQ_ENOMEM;
-        s->has_thread = true;
-        return RQ_OK;
+        s->has_thread = true; /* first, because the thread reads it */
+        if (pthread_create(&s->thread, NULL, run, s) == 0)
+                return RQ_OK;
+        s->has_thread = false;
+        return RQ_ENOMEM;
 }
 
 log_spare *log_spare_free(log_spare *s) {

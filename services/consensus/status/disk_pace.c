@@ -23,7 +23,8 @@ bool disk_pace_is_slow(disk_pace *p, const rq_histogram *syncs, uint64_t electio
         if (p->latest_us == 0 || now_us >= p->latest_us + MINUTE_US) {
                 p->before = p->latest;
                 p->before_us = p->latest_us;
-                p->latest = *syncs;
+                p->latest = (rq_histogram) {0};
+                rq_histogram_merge(&p->latest, syncs); /* the log's writer is adding to it */
                 p->latest_us = now_us;
         }
         const unsigned slow = step_of(election_us / 2);

@@ -37,7 +37,7 @@ typedef struct harness {
         gateway_config config;
         gateway *gw;
         pthread_t thread;
-        sem_t done;
+        sem_t posted, done; /* they hand the job over and back; a wake alone orders nothing */
         void (*job)(struct harness *h, const void *arg);
         const void *job_arg;
         bool stopped;
@@ -45,6 +45,7 @@ typedef struct harness {
 
 static inline void harness_on_wake(void *arg) {
         harness *h = arg;
+        (void) sem_wait(&h->posted);
         h->job(h, h->job_arg);
         (void) sem_post(&h->done);
 }
@@ -53,6 +54,7 @@ static inline void harness_on_wake(void *arg) {
 static inline void harness_do(harness *h, void (*job)(harness *h, const void *arg), const void *arg) {
         h->job = job;
         h->job_arg = arg;
+        (void) sem_post(&h->posted);
         rq_wake_signal(&h->wake);
         (void) sem_wait(&h->done);
 }
@@ -86,8 +88,8 @@ static inline void job_is_linked(harness *h, const void *arg) {
 
 static inline void harness_wait_linked(harness *h) { harness_wait(h, job_is_linked); }
 
-/* tune may change config and fake before all starts; NULL: defaults. */
-static inline harness *harness_new(void (*tune)(harness *h)) {
+/* Without the thread: the caller runs the loop. tune may change config and fake before all starts; NULL: defaults. */
+static inline harness *harness_open(void (*tune)(harness *h)) {
         harness *h = calloc(1, sizeof *h);
         assert_non_null(h);
         (void) strcpy(h->dir, "/tmp/rq-test-gateway-XXXXXX");
@@ -95,6 +97,7 @@ static inline harness *harness_new(void (*tune)(harness *h)) {
         h->dir_fd = open(h->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         assert_int_equal(rq_loop_new(&h->loop), RQ_OK);
         assert_int_equal(rq_wake_init(&h->wake, h->loop, harness_on_wake, h), RQ_OK);
+        (void) sem_init(&h->posted, 0, 0);
         (void) sem_init(&h->done, 0, 0);
         h->fake.loop = h->loop;
         h->config = (gateway_config) {
@@ -123,6 +126,11 @@ static inline harness *harness_new(void (*tune)(harness *h)) {
         rq_uuid incarnation = rq_uuid_random();
         assert_int_equal(gateway_new(h->loop, &h->config, h->dir_fd, &incarnation, &h->gw), RQ_OK);
         h->port = atoi(strrchr(http_server_address(h->gw->http), ':') + 1);
+        return h;
+}
+
+static inline harness *harness_new(void (*tune)(harness *h)) {
+        harness *h = harness_open(tune);
         assert_int_equal(pthread_create(&h->thread, NULL, harness_run, h), 0);
         harness_wait_linked(h);
         return h;
@@ -133,14 +141,13 @@ static inline void job_stop_loop(harness *h, const void *arg) {
         rq_loop_stop(h->loop);
 }
 
-static inline void harness_free(harness *h) {
-        harness_do(h, job_stop_loop, NULL);
-        (void) pthread_join(h->thread, NULL);
+static inline void harness_close(harness *h) {
         (void) gateway_free(h->gw);
         (void) ipc_listener_free(h->fake.consensus);
         (void) ipc_listener_free(h->fake.store);
         rq_wake_done(&h->wake);
         (void) rq_loop_free(h->loop);
+        (void) sem_destroy(&h->posted);
         (void) sem_destroy(&h->done);
         (void) unlinkat(h->dir_fd, IPC_SOCKET_CONSENSUS, 0);
         (void) unlinkat(h->dir_fd, IPC_SOCKET_STORE, 0);
@@ -148,6 +155,12 @@ static inline void harness_free(harness *h) {
         (void) close(h->dir_fd);
         (void) rmdir(h->dir);
         free(h);
+}
+
+static inline void harness_free(harness *h) {
+        harness_do(h, job_stop_loop, NULL);
+        (void) pthread_join(h->thread, NULL);
+        harness_close(h);
 }
 
 /* --- the client ------------------------------------------------------------- */
