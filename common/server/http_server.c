@@ -67,6 +67,8 @@ static void on_tick(void *arg) {
 }
 
 void server_set_deadline(http_server *server, http_conn *conn, uint64_t after_us) {
+        if (!server->tick_set) /* the last event of a socket may be long ago, if a late response is being sent */
+                server->now_ns = rq_clock_mono_ns();
         wheel_set(&server->deadlines, &conn->deadline, server->now_ns / 1000 + after_us);
         set_tick(server);
 }

@@ -2,6 +2,8 @@
  * clients. */
 #include "harness.h"
 #include "seed.h"
+#include "request/exchange.h"
+#include "server/http_state.h"
 
 #define INSERT      "[\"INSERT INTO x\"]"
 #define INSERT_SIZE "17"
@@ -445,6 +447,45 @@ static void slow_clients(void **state) {
         harness_free(impatient);
 }
 
+enum { LATE_BYTES = 16 * 1024 * 1024 }; /* more than a socket holds */
+
+static http_conn *only_conn(const harness *t) { return RQ_LIST_ENTRY(t->gw->http->conns.next, http_conn, node); }
+
+static void job_is_quiet(harness *t, const void *ret_there) {
+        *(bool *) (uintptr_t) ret_there = t->fake.queries == 1 && !t->gw->http->tick_set;
+}
+
+static void job_respond_late(harness *t, const void *ret_us) {
+        char *text = malloc(LATE_BYTES);
+        assert_non_null(text);
+        memset(text, ' ', LATE_BYTES);
+        *(uint64_t *) (uintptr_t) ret_us = rq_clock_mono_us();
+        fake_result(&t->fake, ((const exchange *) http_conn_data(only_conn(t)))->id, true, false, text, LATE_BYTES);
+        free(text);
+}
+
+static void job_copy_deadline(harness *t, const void *ret_us) {
+        *(uint64_t *) (uintptr_t) ret_us = only_conn(t)->deadline.set ? only_conn(t)->deadline.deadline_us : 0;
+}
+
+/* While the statement runs, no event updates the server's clock. */
+static void the_time_to_read_a_late_response_begins_when_it_is_sent(void **state) {
+        (void) state;
+        harness *quiet = harness_new(NULL);
+        client *c = client_new(quiet);
+        uint64_t sent_us = 0, deadline_us = 0;
+        client_request(c, "GET", "/db/query?q=HANG&level=none", "", NULL);
+        harness_wait(quiet, job_is_quiet);
+        harness_do(quiet, job_respond_late, &sent_us);
+        for (int i = 0; i < 60000 && deadline_us == 0; i++) {
+                (void) usleep(1000);
+                harness_do(quiet, job_copy_deadline, &deadline_us);
+        }
+        assert_true(deadline_us >= sent_us + quiet->config.http_idle_timeout_us);
+        client_free(c);
+        harness_free(quiet);
+}
+
 static void a_half_closed_client_gets_its_answer(void **state) {
         (void) state;
         client *c = client_new(h);
@@ -508,6 +549,7 @@ int main(void) {
                 cmocka_unit_test(body_limit),
                 cmocka_unit_test(an_early_answer_keeps_the_connection),
                 cmocka_unit_test(slow_clients),
+                cmocka_unit_test(the_time_to_read_a_late_response_begins_when_it_is_sent),
                 cmocka_unit_test(a_half_closed_client_gets_its_answer),
                 cmocka_unit_test(idle_connections_make_room),
         };
