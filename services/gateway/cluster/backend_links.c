@@ -41,6 +41,14 @@ static bool awaits_barrier(const exchange *ex) {
         return progress_of(ex)->phase == OP_IN_DOUBT && progress_of(ex)->attempt.is_at_leader;
 }
 
+/* Another leader may have sent this node a snapshot. The entries that it covers have no results here. */
+static bool has_led_since(const exchange *ex) {
+        const node_view *node = &ex->gw->node;
+        return node->role == ROLE_LEADER && node->term <= progress_of(ex)->attempt.term + 1;
+}
+
+static void send_barrier(gateway *gw);
+
 /* The barrier is a strong read. Writes from before its break of the link have their results by now, or never were in
  * the log. */
 static void on_barrier_passed(exchange *barrier, unsigned status, rq_bytes result) {
@@ -53,11 +61,19 @@ static void on_barrier_passed(exchange *barrier, unsigned status, rq_bytes resul
                 gw->barriers = 0;
                 return;
         }
+        const ipc_link *consensus = ipc_connector_link(gw->consensus);
+        if (consensus != NULL && ipc_link_has_unread(consensus)) { /* the node may no longer lead */
+                gw->barriers = 0;
+                send_barrier(gw);
+                return;
+        }
         for (uint32_t cursor = 0; (ex = next_sent(gw, &cursor)) != NULL;) {
                 if (!awaits_barrier(ex) || progress_of(ex)->lost_at > breaks)
                         continue;
                 if (progress_of(ex)->has_lost_store)
                         backend_fail_with(ex, FAILED_UNKNOWN, FAILED_OTHER, "rq-consensus and rq-store were restarted");
+                else if (!has_led_since(ex))
+                        backend_fail_with(ex, FAILED_UNKNOWN, FAILED_OTHER, "rq-consensus was restarted");
                 else
                         backend_fail_with(ex, FAILED_REFUSED, FAILED_OTHER,
                                           "rq-consensus was restarted before the request was logged, try again");

@@ -247,6 +247,7 @@ rq_err backend_send_message(exchange *ex, ipc_link *link, uint64_t left_us, oper
         *ret_attempt = (operation_attempt) {
                 .skips_consensus = goes_past_consensus(ex),
                 .is_at_leader = operation_is_write(ex) && ex->gw->node.role == ROLE_LEADER,
+                .term = ex->gw->node.term,
                 .rights_index = ex->rights != NULL ? ex->rights->now.catalog_index : 0,
         };
         const bool is_for_store = ex->op->request.way == WAY_QUERY || ret_attempt->skips_consensus;

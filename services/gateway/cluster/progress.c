@@ -83,7 +83,7 @@ void progress_send(exchange *ex, const operation_attempt *attempt, uint64_t now_
         operation_progress *progress = own_progress(ex);
         fire(ex, OP_ON_SEND);
         progress->attempt = *attempt;
-        progress->has_lost_store = false;
+        progress->has_lost_store = ipc_connector_link(ex->gw->store) == NULL;
         if (progress->first_sent_us == 0)
                 progress->first_sent_us = now_us;
         exchange_set_deadline(ex, ex->deadline_us - now_us);

@@ -12,6 +12,7 @@ typedef struct operation_attempt {
         bool skips_consensus;   /* a weak read that went straight to the store */
         uint64_t frame_number;  /* on the link to consensus (ipc_link_sent_count()); 0: it went to the store */
         bool is_at_leader;      /* this node led when it proposed the write, so that is in its log or nowhere */
+        uint64_t term;          /* at that time */
         uint64_t rights_index;  /* the catalog index of the rights that it carried */
 } operation_attempt;
 
@@ -32,7 +33,7 @@ typedef struct operation_progress {
         /* Of the latest attempt. */
         operation_attempt attempt;
         uint64_t lost_at;       /* OP_IN_DOUBT: the break of the link to consensus that caused it (gateway.breaks) */
-        bool has_lost_store;    /* the link to the store broke after it was sent */
+        bool has_lost_store;    /* the link to the store has been down since it was sent, at any time */
         uint64_t credit_due;    /* bytes that were passed on, and not yet given back to the store */
         ipc_window window;      /* where the store puts its chunks; without data: they come in messages */
 } operation_progress;
