@@ -42,6 +42,15 @@ void sites_build(world *w, unsigned count) {
         }
 }
 
+/* A leader that needs a database may make a replica behind NAT a voter, which the others then cannot reach
+ * (docs/known-issues.md). The operator opens its port. */
+static void open_ports_of_voters(world *w, const membership *now) {
+        for (unsigned i = 0; i < w->node_count && w->healed; i++) {
+                const member *m = membership_find(now, w->nodes[i]->id);
+                w->nodes[i]->uplink.has_nat &= m == NULL || !m->voter;
+        }
+}
+
 void sites_enroll(world *w) {
         for (unsigned i = 0; i < w->node_count; i++) {
                 sim_node *leader = w->nodes[i];
@@ -49,6 +58,7 @@ void sites_enroll(world *w) {
                         continue;
                 const membership *now = driver_membership(leader->driver, NULL);
                 membership target = *now;
+                open_ports_of_voters(w, now);
                 for (unsigned k = 0; k < w->node_count; k++)
                         if (is_site(w->nodes[k]) && membership_find(now, w->nodes[k]->id) == NULL) {
                                 target.members[target.count] = node_member(w->nodes[k]);
