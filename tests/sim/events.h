@@ -50,6 +50,7 @@ typedef enum event_type {
         EVENT_CALL_OVERDUE,
         EVENT_SERVICE_FAULT,
         EVENT_STORE_EXIT,
+        EVENT_RETURN,   /* of leadership, to a former leader */
 } event_type;
 
 typedef struct event {

@@ -110,11 +110,16 @@ static fault choose(world *w) {
         return (fault) i;
 }
 
+sim_node *faults_leader(const world *w) {
+        for (unsigned i = 0; i < w->node_count; i++)
+                if (w->nodes[i]->up && w->nodes[i]->seen_role == RAFT_LEADER)
+                        return w->nodes[i];
+        return NULL;
+}
+
 sim_node *faults_victim(world *w) {
-        if (world_chance(w, 400))
-                for (unsigned i = 0; i < w->node_count; i++)
-                        if (w->nodes[i]->up && w->nodes[i]->seen_role == RAFT_LEADER)
-                                return w->nodes[i];
+        if (world_chance(w, 400) && faults_leader(w) != NULL)
+                return faults_leader(w);
         return w->nodes[world_random(w, w->node_count)];
 }
 
@@ -156,7 +161,7 @@ static void split(world *w, bool bridge) {
                                 cut(w, i, k);
 }
 
-static void isolate(world *w, const sim_node *n) {
+void faults_isolate(world *w, const sim_node *n) {
         for (unsigned i = 0; i < w->node_count; i++) {
                 cut(w, n->number, i);
                 cut(w, i, n->number);
@@ -393,7 +398,7 @@ static void inflict(world *w, fault kind) {
         case FAULT_STOP: node_stop(w, n); break;
         case FAULT_PAUSE: pause_node(w, n); break;
         case FAULT_CUT_ONE_WAY: cut_one_way(w, n); break;
-        case FAULT_ISOLATE: isolate(w, n); break;
+        case FAULT_ISOLATE: faults_isolate(w, n); break;
         case FAULT_SPLIT: split(w, false); break;
         case FAULT_BRIDGE: split(w, true); break;
         case FAULT_BREAK_LINK:

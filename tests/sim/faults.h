@@ -40,7 +40,9 @@ void faults_heal(world *w);
 void faults_die(world *w, sim_node *n, node_death how);
 void faults_kill_store(world *w, sim_node *n);   /* likewise */
 void faults_kill_gateway(world *w, sim_node *n); /* likewise, in gateway mode */
+void faults_isolate(world *w, const sim_node *n);
 uint64_t faults_downtime_us(world *w);
+sim_node *faults_leader(const world *w);         /* NULL: none */
 sim_node *faults_victim(world *w);               /* the leader, or any node */
 void faults_transfer(world *w, sim_node *n, raft_id to); /* of leadership; 0: to any voter */
 /* Breaks no node more than the rest can bear. */

@@ -202,6 +202,7 @@ static consensus_config config_of(const world *w, const sim_node *n) {
                 .join_attempts = JOIN_ATTEMPTS, .join_interval_us = 3000000, .forming_timeout_us = 120000000,
                 .stays_learner = n->replica, .witness = n->witness, .witness_bytes = t->witness_bytes,
                 .auth_file = "", .join_as = "", .step_down = true,
+                .priority = w->gateways.has_priority && n->number == 0,
                 .heartbeat_us = t->heartbeat_us * t->pace, .election_us = t->election_us * t->pace,
                 .lease_us = t->lease_us * t->pace, .disk_stall_us = t->disk_stall_us * t->pace,
                 .contact_interval_us = n->uplink.contact_interval_us * t->pace, .segment_bytes = t->segment_bytes,

@@ -139,6 +139,7 @@ static void fetch(world *w, sim_node *n) {
                                         .index = body.from_index, .term = body.applied_term });
         port_store_send(w, n, IPC_FETCH, ++s->link.fetch_sent, &body.base, (rq_bytes) {0});
         repairs_after_fetch(w, n);
+        service_faults_on_frame(w, n, IPC_FETCH);
         if (s->stuck == 0)
                 return;
         s->link.from_store_us += world_random(w, 10 * LINK_US); /* consensus may respond to FETCH first */
@@ -178,7 +179,7 @@ static void take_batch(world *w, sim_node *n, const Rq__Committed *body, rq_byte
         if (from_us < s->link.to_store_us) /* after what was said before, on the same link */
                 from_us = s->link.to_store_us;
         s->busy_until_us = from_us + LINK_US + (body->count == 0 ? 0 : world_random(w, APPLY_US) + 5ul * body->count);
-        s->busy_until_us += store_long_write_us(w, n, records);
+        s->busy_until_us += store_long_write_us(w, n, records) + world_random(w, w->gateways.apply_us);
         store_route(w, n, records);
         world_plan(w, s->busy_until_us - w->now_us, (event) {
                 .type = EVENT_STORE_BATCH, .node = (uint8_t) n->number, .tag = s->incarnation, .data = message,

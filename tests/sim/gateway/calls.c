@@ -42,6 +42,7 @@ void calls_send(world *w, sim_call *c, unsigned node, const call_request *reques
         c->socket.n = w->nodes[node];
         c->sent_us = w->now_us;
         c->floor = w->gateways.known_rows[c->statement.table];
+        c->rows_before = database_view_at(&w->gateways.database, UINT64_MAX).count[c->statement.table];
         c->job->open_commits += c->role == CALL_COMMIT;
         rq_assert(rq_buf_printf(out, "%s %s?timeout=%" PRIu64 "ms%s HTTP/1.1\r\nHost: rq\r\nContent-Length: %zu\r\n",
                                 request->method, request->path, c->timeout_us / 1000, request->parameters,
@@ -144,6 +145,7 @@ bool calls_abandon(world *w, sim_call *c) {
         if (c->state != CALL_PENDING)
                 return false;
         c->state = CALL_UNKNOWN;
+        c->socket.n->process.has_abandoned_load |= c->job->kind == JOB_LOAD && c->socket.n->process.service != NULL;
         end_call(w, c);
         return true;
 }

@@ -48,6 +48,7 @@ typedef struct sim_call {
         sql_statement statement;
         bool may_be_stale;         /* of a read */
         int64_t floor;             /* the rows of its table that clients knew of when it was sent */
+        int64_t rows_before;       /* and those that it had */
         uint64_t sent_us;
         uint64_t timeout_us;       /* by the node's clock */
         http_socket_pair socket;

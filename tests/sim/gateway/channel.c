@@ -42,6 +42,7 @@ void channel_send(world *w, const channel_end *from, const ipc_frame *frame) {
         const store_frame *copy = store_frame_new(frame);
         rq_assert(rq_buf_append(&to->inbox, &copy, sizeof(store_frame *)) >= 0);
         plan_read(w, to);
+        service_faults_on_frame(w, to->n, frame->type);
 }
 
 static void keep_first(channel_end *end, size_t count) {

@@ -28,6 +28,13 @@ void check_row_added(world *w, const table_row *row, int64_t count) {
         job->applied_call = row->request;
 }
 
+/* A floor that skips the ids of earlier members is too high if one of these commits before the step runs. A later
+ * member may then get the same id, and conflict. */
+void check_relative_floor(world *w, sql_statement insert, int64_t rows) {
+        const sim_call *c = calls_find(w, insert.request);
+        w->gateways.has_skewed_floor[insert.table] |= c->job->is_calm && rows > c->rows_before;
+}
+
 void check_response_form(world *w, const sim_call *c, unsigned status, const char *body) {
         const bool is_expected = c->error == ERROR_NONE
                                          ? status == 200 && strstr(body, "\"error\"") == NULL
@@ -60,7 +67,7 @@ static void check_committed(world *w, const sim_job *job) {
 
 static void check_count(world *w, const sim_call *c) {
         const unsigned table = c->statement.table;
-        const int64_t rows = (int64_t) (w->gateways.database.rows[table].size / sizeof(table_row));
+        const int64_t rows = database_view_at(&w->gateways.database, UINT64_MAX).count[table];
         if (c->value < 0 || c->value > rows || (c->value < c->floor && !c->may_be_stale))
                 world_fail(w, "linearizability", "request %" PRIu64 " counts %" PRId64 " rows, but %" PRId64
                            " were known when it was sent, and %" PRId64 " exist", c->socket.number, c->value, c->floor,
@@ -94,7 +101,8 @@ static void check_refusal(world *w, const sim_call *c) {
 
 static void check_calm(world *w, const sim_call *c) {
         const uint64_t taken_us = (w->now_us - c->sent_us) * w->tuning.pace;
-        if (c->error == ERROR_TRANSACTION_CONFLICT && !c->job->may_conflict)
+        const bool is_excused = c->job->mode == BEGIN_CONCURRENT && w->gateways.has_skewed_floor[c->job->table];
+        if (c->error == ERROR_TRANSACTION_CONFLICT && !c->job->may_conflict && !is_excused)
                 world_fail(w, "lock", "transaction %" PRIu64 " conflicts, although nothing went wrong",
                            c->job->first_call);
         if (c->state != CALL_SUCCEEDED && c->error != ERROR_TRANSACTION_CONFLICT)

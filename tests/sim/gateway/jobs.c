@@ -35,10 +35,9 @@ void jobs_start_clients(world *w) {
 
 /* Many requests go to the leader, as those of a proxy do. */
 static unsigned choose_node(world *w) {
-        const bool wants_leader = world_chance(w, 400);
-        for (unsigned i = 0; i < w->node_count && wants_leader; i++)
-                if (w->nodes[i]->seen_role == RAFT_LEADER && !w->nodes[i]->witness)
-                        return i;
+        const sim_node *leader = faults_leader(w);
+        if (world_chance(w, 400) && leader != NULL && !leader->witness)
+                return leader->number;
         for (;;) {
                 const sim_node *n = w->nodes[world_random(w, w->node_count)];
                 if (!n->witness && (w->gateways.phase != PHASE_CALM || checks_is_member(w, n->id)))
@@ -60,10 +59,11 @@ static void send_call(world *w, sim_call *c, unsigned node, const call_request *
 
 /* prefix: before the statement. */
 static void send_statement(world *w, sim_call *c, const char *path, const char *parameters, const char *prefix) {
-        char sql[SQL_BYTES], body[2 * SQL_BYTES];
+        char sql[SQL_BYTES], body[2 * SQL_BYTES + PADDING_BYTES_MAX];
+        const int padding = c->statement.kind == SQL_INSERT ? (int) world_random(w, w->gateways.padding_bytes) : 0;
         c->statement.request = c->socket.number;
         statement_format(c->statement, sql);
-        (void) snprintf(body, sizeof body, "[\"%s%s\"]", prefix, sql);
+        (void) snprintf(body, sizeof body, "[\"%s%s%*s\"]", prefix, sql, padding, "");
         send_call(w, c, c->job->node, &(call_request) { "POST", path, parameters, rq_bytes_text(body) });
 }
 

@@ -20,9 +20,12 @@ static void tune_world(world *w) {
         t->clients = 2 + (unsigned) world_random(w, 8);
         t->link_bytes = 1048576;
         t->obstacles = t->long_writes = t->compares = t->differing = false;
+        t->snapshots = t->compaction;
         t->log_kept_bytes = either(w, 1, 16384);
         t->segment_bytes = t->snapshots ? 16384 : t->segment_bytes;
         t->image_chunks = either(w, 1, 8);
+        t->chunk_us = either(w, 20, 500);
+        t->checkpoints = (unsigned) either(w, 100, 700);
 }
 
 void gateways_tune(world *w) {
@@ -33,11 +36,14 @@ void gateways_tune(world *w) {
         w->faults.every_us *= either(w, 2, 8);
         g->is_orderly = world_chance(w, 300);
         g->job_weights[JOB_WRITE] = (uint32_t) either(w, 10, 40);
-        g->job_weights[JOB_QUEUED] = (uint32_t) either(w, 0, 20);
-        g->job_weights[JOB_LOAD] = (uint32_t) either(w, 0, 5);
+        g->job_weights[JOB_QUEUED] = (uint32_t) either(w, 0, either(w, 20, 100));
+        g->job_weights[JOB_LOAD] = (uint32_t) either(w, 0, either(w, 5, 30));
         g->job_weights[JOB_READ] = 15;
         g->job_weights[JOB_TRANSACTION] = g->is_orderly ? 80 : (uint32_t) either(w, either(w, 0, 10), 60);
         g->has_large_loads = world_chance(w, 200);
+        g->padding_bytes = w->tuning.snapshots ? PADDING_BYTES_MAX : 0;
+        g->apply_us = either(w, 0, 1500);
+        g->has_priority = world_chance(w, 250);
         g->keys = (unsigned) either(w, either(w, 0, 1000), 400);
         g->misbehavior = (unsigned) either(w, 0, either(w, 5, 40));
         g->late_frames = (unsigned) either(w, 0, 50);
@@ -108,7 +114,8 @@ bool gateways_handle(world *w, const event *e) {
         case EVENT_CONTINUE: jobs_on_continue(w, calls_find(w, e->number)); break;
         case EVENT_IMPATIENCE: jobs_on_impatience(w, calls_find(w, e->number)); break;
         case EVENT_CALL_OVERDUE: jobs_on_overdue(w, calls_find(w, e->number)); break;
-        case EVENT_SERVICE_FAULT: service_faults_on_fault(w); break;
+        case EVENT_SERVICE_FAULT: service_faults_on_fault(w, e); break;
+        case EVENT_RETURN: service_faults_on_return(w, e); break;
         case EVENT_STORE_EXIT: service_faults_on_store_exit(w, e); break;
         default: rq_assert(false);
         }

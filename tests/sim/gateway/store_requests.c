@@ -184,6 +184,8 @@ void store_requests_stop(world *w, sim_node *n) {
 }
 
 void store_requests_end(world *w, sim_node *n) {
+        if (n->requests.is_linked && !n->requests.is_stopping && world_chance(w, 500))
+                n->store.link.number++; /* what it has not yet written to consensus is lost, too */
         channel_close(w, end_of(n), !n->requests.is_stopping);
         store_requests_unlink(n);
         rq_buf_done(&n->requests.waiting);

@@ -64,6 +64,8 @@ static store_reply run(world *w, const sim_node *n, sim_transaction *t, const Rq
         if (step->write_lock == RQ__INTERACTIVE__WRITE_LOCK__TAKEN)
                 move_to_present(w, n, t);
         const Rq__IdFloor *floor = step->n_floors > 0 ? step->floors[0] : NULL;
+        if (floor != NULL && floor->skip > 0)
+                check_relative_floor(w, done.statement, t->view.count[done.statement.table]);
         if (floor != NULL)
                 done.floor = floor->skip > 0 ? t->view.last_id[done.statement.table] + 1 + floor->skip : floor->id;
         done.value = database_view_run(&t->view, done.statement, done.floor);
