@@ -39,7 +39,7 @@ COVERAGE_PACKAGES=(gcovr)
 # For the JDBC driver and Checkstyle, unless the machine has another JDK and Maven.
 JAVA_PACKAGES=(default-jdk-headless maven)
 # For ./check --full.
-FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang libclang-rt-14-dev dnsmasq-base)
+FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang libclang-rt-14-dev llvm dnsmasq-base)
 # For machines of their own under a real systemd, and the packages that are tried there.
 FULL_TEST_PACKAGES+=(mmdebstrap systemd-container dpkg-dev lintian rpm rpmlint)
 # For version 0.1, from which upgrades are tried.

@@ -178,7 +178,7 @@ static json_reader_state begin_token(json_reader *r, char c, bool *ret_used) {
 /* --- all -------------------------------------------------------------------- */
 
 rq_err json_reader_feed(json_reader *r, rq_bytes piece, json_reader_state *ret_state) {
-        const char *begin = (const char *) piece.data, *at = begin, *end = begin + piece.size;
+        const char *begin = piece.size > 0 ? (const char *) piece.data : "", *at = begin, *end = begin + piece.size;
         json_reader_state state = JSON_READER_MORE;
         rq_err e = RQ_OK;
         while (at < end && state == JSON_READER_MORE && e >= 0) {

@@ -1,10 +1,11 @@
-/* The proxy's readers of outside texts: a request's target and body, a node's URL, and a change event. A head that the
- * proxy writes for a node is classified like the client's, and always fits its buffer. */
+/* The proxy's readers of outside texts: a request's target, headers and body, a position, a node's URL, and a change
+ * event. A head that the proxy writes for a node is classified like the client's, and always fits its buffer. */
 #include <stdint.h>
 
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "core/change_event.h"
+#include "core/header_lines.h"
 #include "core/json_peek.h"
 #include "core/node_url.h"
 #include "core/request_head.h"
@@ -39,11 +40,30 @@ static void check_url(rq_bytes text) {
                           strcmp(url.text, again.text) == 0);
 }
 
+static void check_headers(rq_bytes text) {
+        RQ_CLEANUP(rq_buf_done) rq_buf lines = {0};
+        rq_assert(rq_buf_append_bytes(&lines, text) == RQ_OK);
+        header_remove(&lines, "origin");
+        rq_assert(lines.size <= text.size && header_value(rq_buf_bytes(&lines), "origin").size == 0);
+        rq_assert(rq_bytes_equal(header_value(rq_buf_bytes(&lines), "host"), header_value(text, "host")));
+}
+
+/* The text as a node's X-Rq-Token, and as a client's min_index. */
+static void check_token(rq_bytes text) {
+        lineage known = { .is_known = true, .own.epoch = 1 };
+        char token[LINEAGE_TOKEN_BYTES];
+        lineage_note_token(&known, 1, text);
+        const size_t size = lineage_min_index(&known, 1, text, token);
+        rq_assert(size == 0 || size == strlen(token));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         const rq_bytes text = rq_bytes_of(data, size);
         char heartbeat[CHANGE_HEARTBEAT_BYTES];
         check_target(text);
         check_url(text);
+        check_headers(text);
+        check_token(text);
         rq_assert(json_peek_member(text, "session").size <= size);
         (void) json_peek_is_one_statement(text);
         const change_event event = change_event_parse(rq_bytes_of(data, change_event_end(text, false)));

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Builds the fuzzers with clang and runs each for a while on its corpus.
+"""Builds the fuzzers with clang and runs each for a while on its corpus. CMakeLists.txt lists them, with their parsers.
 
 What a run finds new goes to BUILD/found/TARGET, which the next run begins with; tests/fuzz/corpus holds
 the seeds and is never written, but by --merge. Inputs that crash are kept in BUILD/crashes.
@@ -15,28 +15,42 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
-TARGETS = ("json_body", "http", "hrana", "load_file", "params", "ipc", "consensus_raft", "log_recover", "peer_link", "peer_tls", "peer_message", "state_file", "record", "database_header",
-           "backup_segment", "proxy_hrana", "proxy_texts", "gateway_credentials")
-# Above it an input is mostly repetition; bodies of requests are the exception.
-MAX_LEN = {"database_header": 256, "consensus_raft": 512, "json_body": 8192, "http": 8192, "log_recover": 16384, "ipc": 8192, "peer_link": 8192, "peer_tls": 8192}
 
 
-def build(folder, hasty):
+def read_targets():
+    """From CMakeLists.txt: the longest input and the parsers' sources of each target."""
+    with open(os.path.join(HERE, "CMakeLists.txt"), encoding="utf-8") as f:
+        rows = re.findall(r"^rq_fuzzer\((\w+)[^)]*?(?:MAX_LEN (\d+)\s+)?PARSERS ([^)]+)\)", f.read(), re.M)
+    return {name: (int(max_len or 4096), [source + ".c" for source in parsers.split()]) for name, max_len, parsers in rows}
+
+
+TARGETS = read_targets()
+
+
+def build(folder, hasty, targets):
     if shutil.which("clang") is None:
         sys.exit("clang is needed (packages clang, libclang-rt-dev)")
     subprocess.run(["cmake", "--preset", "fuzz-unoptimized" if hasty else "fuzz", "-B", folder], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
-    done = subprocess.run(["ninja", "-C", folder, "fuzzers"], capture_output=True, text=True, check=False)
+    done = subprocess.run(["ninja", "-C", folder, *("fuzz_" + target for target in targets)], capture_output=True, text=True, check=False)
     if done.returncode != 0:
         sys.exit(done.stdout[-8000:] + done.stderr)
 
 
 def command(folder, target, *words):
-    return [os.path.join(folder, "fuzz", "fuzz_" + target), "-max_len=%d" % MAX_LEN.get(target, 4096), *words]
+    return [os.path.join(folder, "fuzz", "fuzz_" + target), "-max_len=%d" % TARGETS[target][0], *words]
 
 
 def env():
     return {**os.environ, "ASAN_OPTIONS": "detect_leaks=1:allocator_may_return_null=1",
             "UBSAN_OPTIONS": "print_stacktrace=1:halt_on_error=1"}
+
+
+def unreached_parsers(folder, target):
+    """The target's parsers of which its seeds run no function."""
+    text = subprocess.run(command(folder, target, "-runs=0", "-print_coverage=1", os.path.join(HERE, "corpus", target)),
+                          capture_output=True, text=True, errors="replace", env=env(), check=True).stderr
+    reached = set(re.findall(r"^COVERED_FUNC: .* (\S+):\d+$", text, re.M))
+    return [source for source in TARGETS[target][1] if not any(path.endswith("/" + source) for path in reached)]
 
 
 def fuzz(folder, target, seconds, rss_mb, seed):
@@ -48,19 +62,23 @@ def fuzz(folder, target, seconds, rss_mb, seed):
     with open(log, "w") as f:
         code = subprocess.run(
             command(folder, target, "-max_total_time=%d" % seconds, "-rss_limit_mb=%d" % rss_mb, "-timeout=10", "-malloc_limit_mb=512",
-                    "-seed=%d" % seed, "-print_final_stats=1", "-artifact_prefix=%s/" % crashes, found, os.path.join(HERE, "corpus", target)),
+                    "-seed=%d" % seed, "-print_final_stats=1", "-print_funcs=0",
+                    "-artifact_prefix=%s/" % crashes, found, os.path.join(HERE, "corpus", target)),
             stdout=f, stderr=f, stdin=subprocess.DEVNULL, env=env(), timeout=seconds + 120, check=False).returncode
     with open(log, encoding="utf-8", errors="replace") as f:
         text = f.read()
     executed = re.search(r"number_of_executed_units: *(\d+)", text)
     coverage = re.findall(r"cov: (\d+)", text)
-    print("%-4s %-12s %10s runs, %s edges, %d inputs" % ("ok" if code == 0 else "FAIL", target, executed.group(1) if executed else "?",
+    missed = unreached_parsers(folder, target) if code == 0 else []
+    print("%-4s %-20s %10s runs, %s edges, %d inputs" % ("FAIL" if code or missed else "ok", target, executed.group(1) if executed else "?",
                                                       coverage[-1] if coverage else "?", len(os.listdir(found))), flush=True)
+    if missed:
+        print("     no seed reaches %s: add a seed, or correct tests/fuzz/CMakeLists.txt" % ", ".join(missed))
     if code != 0:
         artifact = re.search(r"Test unit written to (\S+)", text)
         print("     input: %s\n     log: %s" % (artifact.group(1) if artifact else "none", log))
         print("\n".join("     " + line for line in text.splitlines() if "ERROR" in line or "assertion" in line.lower()))
-    return code == 0
+    return code == 0 and not missed
 
 
 def merge(folder, target):
@@ -87,7 +105,7 @@ def main():
     targets = args.targets or TARGETS
     folder = os.path.abspath(args.build)
     if not args.no_build:
-        build(folder, args.hasty)
+        build(folder, args.hasty, targets)
     if args.build_only:
         return 0
     if args.merge:

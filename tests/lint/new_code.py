@@ -64,12 +64,14 @@ def without_cleanup_variables(output: str, source: str) -> str:
 
 def include_flags(path: pathlib.Path, commands: list[dict[str, str]]) -> list[str]:
     """A header borrows the flags of a source with a similar name, which may belong to another service. Adds those of a source next to it.
-    Fuzzers are not in this build either: fuzz_SERVICE_NAME.c gets the flags of that service."""
+    Fuzzers are not in this build either: fuzz_SERVICE_NAME.c gets the flags of that service, and other files there the gateway's."""
     home = path.parent if path.suffix == ".h" else None
-    if path.parent.name == "fuzz" and path.name.startswith("fuzz_") and path.suffix == ".c":
-        home = path.parents[2] / "services" / path.stem.split("_")[1]
+    if path.parent.name == "fuzz":
+        services = path.parents[2] / "services"
+        home = next((service for service in services.glob("*") if path.name.startswith("fuzz_%s_" % service.name)), services / "gateway")
     neighbor = next((c for c in commands if os.path.dirname(c["file"]) == str(home)), {}) if home else {}
-    return ["--extra-arg=" + word for word in shlex.split(neighbor.get("command", "")) if word.startswith("-I")]
+    words = shlex.split(neighbor.get("command", "").replace(" -isystem ", " -isystem"))
+    return ["--extra-arg-before=" + word for word in words if word.startswith(("-I", "-isystem"))]
 
 
 def clang_tidy(tree: Tree, names: list[str]) -> str:

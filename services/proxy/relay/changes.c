@@ -279,7 +279,7 @@ bool changes_begin(proxy *p, http_conn *conn, const traffic *t) {
                 return true;
         }
         *s = (stream) {
-                .exchange = { &events }, .p = p, .conn = conn, .timeout_us = t->timeout_us,
+                .exchange.events = &events, .p = p, .conn = conn, .timeout_us = t->timeout_us,
                 .event = { .budget = &p->buffers, .owner = http_conn_owner(conn) },
                 .is_once = query_find(t->query, "once", NULL),
                 .has_start = from.size > 0 || request->last_event_id.size > 0,

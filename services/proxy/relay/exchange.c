@@ -169,7 +169,7 @@ static bool send_from_spool(proxy *p, http_conn *conn, const http_head *head, sp
         sender *s = malloc(sizeof *s);
         if (s == NULL)
                 return false;
-        *s = (sender) { .exchange = { &events }, .conn = conn,
+        *s = (sender) { .exchange.events = &events, .conn = conn,
                         .body = { .budget = &p->buffers, .owner = http_conn_owner(conn) } };
         if (source != NULL && first.data == spool_bytes(source).data && first.size == source->size &&
             second.size == 0) {

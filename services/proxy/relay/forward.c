@@ -201,7 +201,7 @@ void forward_begin(proxy *p, http_conn *conn, const traffic *t) {
                 exchange_refuse(p, conn, RQ_ENOMEM);
                 return;
         }
-        *f = (forward) { .exchange = { &events }, .p = p, .conn = conn, .traffic = *t, .request = plans[t->kind],
+        *f = (forward) { .exchange.events = &events, .p = p, .conn = conn, .traffic = *t, .request = plans[t->kind],
                          .body = { .budget = &p->buffers, .owner = http_conn_owner(conn) } };
         http_conn_set_data(conn, &f->exchange);
         const bool is_read = sessions_read_response(t) || node_list_is_rewritten(p, conn, t);

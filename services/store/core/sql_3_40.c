@@ -45,7 +45,7 @@ static bool is_any_of(const reader *r, const char *const *words) {
 }
 
 static bool begins_with_digit(sql_token t) {
-        return t.kind == SQL_TOKEN_WORD && t.text.data[0] >= '0' && t.text.data[0] <= '9';
+        return t.kind == SQL_TOKEN_WORD && t.text.size > 0 && t.text.data[0] >= '0' && t.text.data[0] <= '9';
 }
 
 static bool contains(rq_bytes text, const char *part) {

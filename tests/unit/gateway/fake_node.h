@@ -52,6 +52,7 @@ typedef struct fake_node {
         uint64_t loaded_bytes, chunks, loads_ended; /* loads_ended: by their gateway, before they were whole */
         struct { uint64_t number; unsigned outcome, reason; } chunk_fails; /* number: from 1 on; 0: none does */
         bool keeps_chunks; /* and answers none */
+        bool refuses_other_kinds;      /* of entries than SQL and loads, which otherwise end the test */
         bool last_freshness_strict, last_wait;
         uint64_t last_budget, last_timeout_us, last_min_index, last_level;
         char last_user[32];
@@ -210,6 +211,11 @@ static inline rq_err fake_on_propose(void *arg, ipc_link *link, const ipc_frame 
                 const bool ends = propose->kind == RECORD_ABORT_GROUP;
                 rq__propose__free_unpacked(propose, NULL);
                 return fake_on_chunk(f, link, frame, ends);
+        }
+        if (propose != NULL && propose->kind != RECORD_SQL && f->refuses_other_kinds) {
+                rq__propose__free_unpacked(propose, NULL);
+                fake_failed(link, frame->request_id, 0, 1, "");
+                return RQ_OK;
         }
         Rq__SqlEntry *entry = rq__sql_entry__unpack(NULL, frame->payload.size, frame->payload.data);
         if (propose == NULL || entry == NULL || propose->kind != 2 || entry->origin == NULL ||
