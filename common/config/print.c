@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/cleanup.h"
+#include "config/rqd_commands.h"
 #include "config/values.h"
 
 /* Tells whose flags a program shows. A service shows the flags that it uses. The launcher shows
@@ -195,16 +196,7 @@ void config_print_help(const char *program, bool all) {
                               "Runs a node of rq, a SQLite database replicated with Raft, in DATA_DIR.\n"
                               "\n"
                               "Commands (see rqd COMMAND --help):\n"
-                              "  rqd doctor                  check this machine, its node and the cluster\n"
-                              "  rqd backup-now              make an automatic backup now\n"
-                              "  rqd restore                 restore a backup or a point in time, to a data\n"
-                              "                              directory or a SQLite file\n"
-                              "  rqd verify-backup           check that a backup can be restored\n"
-                              "  rqd recover                 recover from the permanent loss of a majority\n"
-                              "  rqd accept-damage           accept damaged pages, to salvage a database\n"
-                              "  rqd links                   create rqctl, rqsql and rq-proxy as links to rqd,\n"
-                              "                              if it is the one file with all programs\n"
-                              "  rqd help, rqd version       the same as --help and --version\n");
+                              "%s", RQD_COMMANDS_HELP);
         if (users != 0)
                 (void) printf("\nAll programs of a node accept the same flags. %s uses these:\n", program);
         print_flags(users, only_common);

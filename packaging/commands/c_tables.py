@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from declarations import Command, Declaration, Option
 
 COLUMNS = 120
+HELP_COLUMNS = 80
 INDENT = " " * 8
 PIECE_CHARACTERS = 84  # of a string, so that it fits on a line with its member's name
 
@@ -117,11 +118,24 @@ def rqctl_tables(declaration: Declaration) -> str:
                  f"{includes}\nconst control_task task_table[] = {{\n{rows}{INDENT}{{ 0 }},\n}};\n\n" + _option_rows(declaration.options, "const option_row option_table"))
 
 
+def _define(head: str, body: Iterable[str]) -> str:
+    return re.sub(r" *\\\n\Z", "\n", "".join(f"{line:<{COLUMNS - 1}}\\\n" for line in (f"#define {head}", *body)))
+
+
 def _macro(name: str, rows: Iterable[tuple[str, ...]]) -> str:
-    lines = [f"#define {name}(X)"]
-    for row in rows:
-        lines += _lines(_list([[_constant(row[0])], *map(_string, row)], "X(", ")"), columns=COLUMNS - 2)
-    return re.sub(r" *\\\n\Z", "\n", "".join(f"{line:<{COLUMNS - 1}}\\\n" for line in lines))
+    items = ([[_constant(row[0])], *map(_string, row)] for row in rows)
+    return _define(f"{name}(X)", (line for item in items for line in _lines(_list(item, "X(", ")"), columns=COLUMNS - 2)))
+
+
+def _help_entry(head: str, text: str, column: int) -> list[str]:
+    """A head that reaches the column gets a line of its own."""
+    own_line = [f"  {head.rstrip()}"] if len(head.rstrip()) + 4 > column else []
+    first = ("" if own_line else f"  {head}").ljust(column)
+    return own_line + textwrap.wrap(text, HELP_COLUMNS, initial_indent=first, subsequent_indent=" " * column, break_on_hyphens=False)
+
+
+def _literals(lines: Iterable[str]) -> list[str]:
+    return [INDENT + json.dumps(line + "\n") for line in lines]
 
 
 def proxy_header(declaration: Declaration) -> str:
@@ -132,8 +146,33 @@ def proxy_header(declaration: Declaration) -> str:
 
 def doctor_header(declaration: Declaration) -> str:
     rows = _macro("DOCTOR_OPTIONS", ((option.name, option.value) for option in declaration.options))
-    entries = (textwrap.wrap(option.help, 80, initial_indent=f"  --{option.name} {option.value}".ljust(21) + " ", subsequent_indent=" " * 22, break_on_hyphens=False)
-               for option in declaration.options)
-    lines = "\n".join(INDENT + json.dumps(line + "\n") for entry in entries for line in entry)
+    lines = "\n".join(_literals(line for option in declaration.options for line in _help_entry(f"--{option.name} {option.value}", option.help, 22)))
     return _file(declaration, "The options of rqd doctor. Only main.c includes this.",
                  f"/* X(id, name, value) */\n{rows}\nstatic const char options_help[] =\n{lines};\n", "RQ_DOCTOR_OPTION_TABLE_H")
+
+
+def _usage(command: Command, options: list[Option]) -> list[str]:
+    lines = [f"{'      ' if i else 'Usage:'} rqd {command.name} {form}" for i, form in enumerate(command.forms)]
+    lines += ["", *command.description.splitlines()] + [""] * bool(options)
+    for option in options:
+        lines += ["", f"{option.heading}:"] * bool(option.heading) + _help_entry(f"--{option.name} {option.value}", option.help, 19)
+    return lines
+
+
+def _rqd_command(command: Command, options: list[Option]) -> str:
+    prefix = f"RQD_{_constant(command.name)}"
+    text = f'#define {prefix} "{command.name}"\n' + _define(f"{prefix}_USAGE", _literals(_usage(command, options)))
+    for suffix, has_value in (("SWITCHES", False), ("VALUES", True)):
+        rows = [f'{INDENT}X({option.name.replace("-", "_")}, "{option.name}")' for option in options if bool(option.value) == has_value]
+        text += _define(f"{prefix}_{suffix}(X)", rows) if rows else ""
+    return text
+
+
+def rqd_header(declaration: Declaration) -> str:
+    # Sorted, because the first similar name is suggested for a mistyped one.
+    rows = _define("RQD_COMMANDS(X)", sorted(f'{INDENT}X("{command.name}", {command.run})' for command in declaration.commands))
+    listing = _define("RQD_COMMANDS_HELP", _literals(line for command in declaration.commands for line in _help_entry(f"rqd {command.name}", command.help, 30)))
+    commands = "\n".join(_rqd_command(command, declaration.options_of(command)) for command in declaration.commands if command.description)
+    return _file(declaration, "The commands of rqd, for rqd and for the services that run them.",
+                 f"/* X(name, command_kind) */\n{rows}\n{listing}\n"
+                 f"/* Each command's name, its --help, and its options without and with a value: X(member, name). */\n\n{commands}", "RQ_CONFIG_RQD_COMMANDS_H")

@@ -59,6 +59,8 @@ class Command:
     asks: bool = False
     done: str = ""
     no_json: str = ""
+    forms: list[str] = field(default_factory=list)
+    description: str = ""
     manual: str = ""
 
     @property
@@ -91,6 +93,9 @@ class Declaration:
     def commands(self) -> list[Command]:
         return [command for group in self.groups for command in group.commands]
 
+    def options_of(self, command: Command) -> list[Option]:
+        return [option for option in self.options if command.name in option.commands]
+
 
 def _require(condition: object, problem: str) -> None:
     if not condition:
@@ -116,7 +121,8 @@ def _check_command(command: Command, declaration: Declaration) -> None:
     _require(sum(other.name == command.name for other in declaration.commands) == 1, f"{command.name}: declared twice")
     _require(len(command.name.split()) in (1, 2), f"{command.name}: a name has one or two words")
     _require(bool(command.run) != bool(command.shell), f"{command.name}: needs either run or shell")
-    own = {option.name for option in declaration.options if command.name in option.commands}
+    own = {option.name for option in declaration.options_of(command)}
+    _require(set(re.findall(r"--([a-z-]+)", " ".join(command.forms))) <= own, f"{command.name}: a form has an option that it does not take")
     _require(set(command.requires) <= own, f"{command.name}: requires an option that it does not take")
 
 

@@ -1,4 +1,4 @@
-"""Generates the option tables, man pages and shell completions of rqctl, rqsql, rq-proxy and rqd doctor, or checks that they are current."""
+"""Generates the option tables, man pages and shell completions of rqctl, rqsql, rq-proxy and the commands of rqd, or checks that they are current."""
 
 import argparse
 import sys
@@ -17,6 +17,7 @@ def generated_files() -> dict[str, str]:
     rqsql = declarations.read("services/rqsql/options.toml")
     proxy = declarations.read("services/proxy/flags.toml")
     doctor = declarations.read("services/doctor/options.toml")
+    rqd = declarations.read("services/launch/commands.toml")
     for own in (rqctl, rqsql):
         declarations.check_disjoint(own, connection)
     files = {
@@ -26,6 +27,9 @@ def generated_files() -> dict[str, str]:
         "services/rqsql/option_table.h": c_tables.rqsql_header(rqsql),
         "services/proxy/state/flag_table.h": c_tables.proxy_header(proxy),
         "services/doctor/option_table.h": c_tables.doctor_header(doctor),
+        "common/config/rqd_commands.h": c_tables.rqd_header(rqd),
+        "packaging/man/rqd.8.in": man_pages.rqd(rqd),
+        "packaging/man/rq-backup.8.in": man_pages.backup(rqd),
         "packaging/man/rqd-doctor.8.in": man_pages.doctor(doctor),
         "packaging/man/rqctl.1.in": man_pages.rqctl(rqctl, connection),
         "packaging/man/rqsql.1.in": man_pages.rqsql(rqsql, connection),
@@ -37,7 +41,7 @@ def generated_files() -> dict[str, str]:
         files[f"packaging/completion/{program.name}.bash"] = completions.bash(program)
         files[f"packaging/completion/_{program.name}"] = completions.zsh(program)
         files[f"packaging/completion/{program.name}.fish"] = completions.fish(program)
-    for name, text in completions.rqd_templates(Program("rqd", doctor.source, doctor.options, [])).items():
+    for name, text in completions.rqd_templates(rqd, doctor).items():
         files[f"packaging/completion/{name}"] = text
     return files
 

@@ -3,6 +3,7 @@
 
 #include "backup_log.h"
 #include "backup_task.h"
+#include "config/rqd_commands.h"
 #include "log/log.h"
 #include "restore/command.h"
 #include "restore/log_command.h"
@@ -24,7 +25,7 @@ static int is_configured(int argc, char **argv) {
 }
 
 int main(int argc, char **argv) {
-        if (argc > 1 && strcmp(argv[1], "backup-now") == 0)
+        if (argc > 1 && strcmp(argv[1], RQD_BACKUP_NOW) == 0)
                 return now_command(argc - 1, argv + 1);
         if (argc > 3 && strcmp(argv[2], BACKUP_TASK_OPTION) == 0)
                 return task_command(argc - 3, argv + 3);

@@ -7,6 +7,7 @@
 #include "commands/recover.h"
 #include "commands/restore.h"
 #include "commands/verify_log.h"
+#include "config/rqd_commands.h"
 #include "log/log.h"
 #include "membership/join_check.h"
 #include "membership/recovery.h"
@@ -150,7 +151,7 @@ static void prepare_memory(void) {
 }
 
 int main(int argc, char **argv) {
-        if (argc > 1 && strcmp(argv[1], "recover") == 0)
+        if (argc > 1 && strcmp(argv[1], RQD_RECOVER) == 0)
                 return recovery_main(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], "restore") == 0)
                 return restored_main(argc - 1, argv + 1);

@@ -11,6 +11,7 @@
 #include "base/cleanup.h"
 #include "base/sibling.h"
 #include "config/config.h"
+#include "config/rqd_commands.h"
 #include "core/command.h"
 #include "io/links.h"
 #include "io/ports.h"
@@ -139,9 +140,9 @@ static bool is_help(const char *word) {
 
 /* Older versions have no such command, so "rqd links" still runs the node in a directory of that name. */
 static bool is_links_command(int argc, char **argv) {
-        if (argc < 2 || argc > 3 || strcmp(argv[1], "links") != 0)
+        if (argc < 2 || argc > 3 || strcmp(argv[1], RQD_LINKS) != 0)
                 return false;
-        return argc == 2 ? !is_folder("links") : argv[2][0] != '-' || is_help(argv[2]);
+        return argc == 2 ? !is_folder(RQD_LINKS) : argv[2][0] != '-' || is_help(argv[2]);
 }
 
 int main(int argc, char **argv) {

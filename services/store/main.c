@@ -3,6 +3,7 @@
 
 #include "commands/page_commands.h"
 #include "commands/position_command.h"
+#include "config/rqd_commands.h"
 #include "service.h"
 #include "stopped_store.h"
 #include "transfer/restored.h"
@@ -16,7 +17,7 @@ int main(int argc, char **argv) {
                 return verify_pages_main(argc - 1, argv + 1);
         if (argc > 1 && strcmp(argv[1], STOPPED_STORE_COMMAND) == 0)
                 return position_main(argc - 1, argv + 1);
-        if (argc > 1 && strcmp(argv[1], "accept-damage") == 0)
+        if (argc > 1 && strcmp(argv[1], RQD_ACCEPT_DAMAGE) == 0)
                 return accept_damage_main(argc - 1, argv + 1);
         return rq_service_main(argc, argv, &store_service);
 }

@@ -97,7 +97,7 @@ CORE_MAY = {"stdint.h", "stdbool.h", "stddef.h", "stdlib.h", "string.h", "string
             "float.h", "inttypes.h", "ctype.h"}
 CORE_MAY_OF_COMMON = {"base/hex.h", "base/address.h", "base/assert.h", "base/base64.h", "base/bytes.h", "base/cleanup.h", "base/checksum.h", "base/duration.h", "base/edit_distance.h", "base/err.h", "base/histogram.h", "base/json_text.h", "base/keyed_hash.h", "base/list.h", "base/rng.h", "base/sql_begin.h", "base/sql_pragma.h", "base/sql_rollback.h", "base/sql_scan.h", "base/sql_split.h", "base/table.h", "base/time_text.h",
                       "base/utf8.h", "share/fair_queue.h", "share/quota.h", "share/resources.h",
-                      "server/fields.h", "server/http_method.h", "server/http_metrics.h", "users/permissions.h", "config/config.h"} # RQ_NODE_ID_BYTES_MAX
+                      "server/fields.h", "server/http_method.h", "server/http_metrics.h", "users/permissions.h", "config/rqd_commands.h", "config/config.h"} # RQ_NODE_ID_BYTES_MAX
 
 
 def core_is_pure():

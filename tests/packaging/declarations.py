@@ -8,7 +8,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-COPIED = ("packaging/commands", "packaging/completion", "packaging/man", "services/client", "services/doctor", "services/proxy", "services/rqctl", "services/rqsql")
+COPIED = ("common/config", "services/launch", "packaging/commands", "packaging/completion", "packaging/man", "services/client", "services/doctor", "services/proxy", "services/rqctl", "services/rqsql")
 SOURCE = "services/rqctl/commands.toml"
 COMMAND = '[[group.command]]\nname = "debug probe"\narguments = "FILE [on|off]"\nhelp = "a probe"\nrun = "control_probe"\n'
 OPTION = '[[option]]\nname = "depth"\nvalue = "N"\ncommands = ["debug probe"]\nhelp = "how deep"\n'
@@ -26,6 +26,7 @@ MISTAKES = [
     (COMMAND + OPTION * 2, "declared twice"),
     (COMMAND + "questoin = 'Sure?'\n", "questoin"),
     (COMMAND + "requires = ['watch']\n", "does not take"),
+    (COMMAND + "forms = ['[--depth N]']\n", "a form has an option"),
     (COMMAND.replace("run", "done"), "needs either run or shell"),
     (COMMAND + OPTION + "letter = 'j'\n", "same letter"),
     (COMMAND + OPTION.replace("depth", "host"), "already has the options ['host']"),

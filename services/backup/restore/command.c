@@ -13,6 +13,7 @@
 #include "base/time_text.h"
 #include "config/backup_file.h"
 #include "config/config.h"
+#include "config/rqd_commands.h"
 #include "full/archive_file.h"
 #include "full/restored_access.h"
 #include "location/choice.h"
@@ -37,7 +38,9 @@ typedef struct full_source {
 static void configp(restore_config **config) { *config = restore_config_free(*config); }
 static void storep(object_store **store) { *store = object_store_free(*store); }
 
-bool restore_is_command(const char *word) { return strcmp(word, "restore") == 0 || strcmp(word, "verify-backup") == 0; }
+bool restore_is_command(const char *word) {
+        return strcmp(word, RQD_RESTORE) == 0 || strcmp(word, RQD_VERIFY_BACKUP) == 0;
+}
 
 static int tell(const char *command, rq_err error, const rq_buf *problem) {
         (void) fprintf(stderr, "rqd %s: %s\n", command,
@@ -180,7 +183,8 @@ static rq_err replay_into(const fetch_source *source, const moment_target *targe
         (void) snprintf(data_dir, sizeof data_dir, "%s.d", part);
         rq_err r = moment_restore(source->store, source->key, source->key_file, target, data_dir, ret_found, problem);
         if (r >= 0) {
-                const replay_plan plan = { .data_dir = data_dir, .index = ret_found->index, .extensions = o->extensions,
+                const replay_plan plan = { .data_dir = data_dir, .index = ret_found->index,
+                                           .extensions = o->extensions_path,
                                            .database = o->database, .all = o->all, .fd = fd };
                 r = replay_to_file(&plan, &settings, problem);
         }
@@ -501,7 +505,8 @@ static void watch_leftovers(const restore_options *o) {
 int restore_command(int argc, char **argv) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         restore_options o;
-        const char *command = argv[1], *usage = strcmp(command, "restore") == 0 ? restore_usage : verify_usage;
+        const char *command = argv[1];
+        const char *usage = strcmp(command, RQD_RESTORE) == 0 ? RQD_RESTORE_USAGE : RQD_VERIFY_BACKUP_USAGE;
         rq_err r = restore_options_read(argc - 1, argv + 1, &o, &problem);
         if (r < 0) {
                 const int code = tell(command, r, &problem);

@@ -2,58 +2,21 @@
 
 #include <stddef.h>
 
-const char restore_usage[] =
-        "Usage: rqd restore --from CONFIG [BACKUP] [--replace] DATA_DIR\n"
-        "       rqd restore --from CONFIG [BACKUP] [--database NAME] --to FILE.db\n"
-        "       rqd restore --from CONFIG [BACKUP] --all --to FILE.tar\n"
-        "       rqd restore --from CONFIG --list\n"
-        "\n"
-        "Restores a backup to the data directory of a stopped node, or to a file.\n"
-        "\n"
-        "  --from CONFIG    the configuration file of -auto-backup or -auto-restore\n"
-        "  --list           show each cluster that has backups there, with its time\n"
-        "                   ranges and databases\n"
-        "  --cluster ID     use this cluster's backups; a prefix of the ID is enough.\n"
-        "                   Default: the newest cluster that has data\n"
-        "  --replace        replace the node in DATA_DIR, and keep the old one in\n"
-        "                   DATA_DIR/before-TIME\n"
-        "  --to FILE.db     write a new SQLite file instead of a data directory\n"
-        "  --database NAME  with --to: the database that had this name at that point in\n"
-        "                   time. A data directory gets all databases\n"
-        "  --all            with --to: an archive of all databases, for rqctl load --all\n"
-        "                   (gzipped if the name ends in .gz or .tgz)\n"
-        "  --extensions-path PATHS\n"
-        "                   with --to: the cluster's SQLite extensions, which are needed\n"
-        "                   to replay a continuous backup\n"
-        "\n"
-        "BACKUP is one of:\n"
-        "  --latest         the newest state (default)\n"
-        "  --object NAME    the full backup with this name in the object store\n"
-        "  --to-time TIME   a point in time of a continuous backup: 16:05 (local time),\n"
-        "                   -10m, or 2026-01-31T12:00:00Z (UTC if it has no zone)\n"
-        "  --to-index N     the state of a continuous backup after this log entry\n";
-
-const char verify_usage[] =
-        "Usage: rqd verify-backup CONFIG [--cluster ID | --object NAME]\n"
-        "\n"
-        "Restores a backup to a temporary file in $TMPDIR (default: /var/tmp), checks its\n"
-        "integrity, and compares its content with the digest recorded at backup time.\n"
-        "Also restores the latest state of the continuous backup, if there is one.\n";
+#include "config/rqd_commands.h"
 
 typedef struct flag {
         const char *name;
-        size_t place; /* of its value in restore_options */
+        size_t offset; /* of its member in restore_options */
+        bool has_value;
 } flag;
 
+/* verify-backup reads these, too. check() refuses the combinations that don't apply to it. */
 static const flag flags[] = {
-        { "from", offsetof(restore_options, from) },
-        { "object", offsetof(restore_options, object) },
-        { "cluster", offsetof(restore_options, cluster) },
-        { "to", offsetof(restore_options, to) },
-        { "database", offsetof(restore_options, database) },
-        { "to-time", offsetof(restore_options, to_time) },
-        { "to-index", offsetof(restore_options, to_index) },
-        { "extensions-path", offsetof(restore_options, extensions) },
+#define SWITCH(member, name) { name, offsetof(restore_options, member), false },
+#define VALUE(member, name) { name, offsetof(restore_options, member), true },
+        RQD_RESTORE_SWITCHES(SWITCH) RQD_RESTORE_VALUES(VALUE)
+#undef SWITCH
+#undef VALUE
 };
 
 static rq_err complain(rq_buf *problem, const char *text) {
@@ -75,30 +38,20 @@ static rq_err read_flag(int argc, char **argv, int *at, restore_options *o, rq_b
                 o->help = true;
                 return RQ_OK;
         }
-        if (strcmp(name, "latest") == 0) { /* which is what happens anyway */
-                o->latest = true;
-                return RQ_OK;
-        }
-        if (strcmp(name, "list") == 0 && !o->verify) {
-                o->list = true;
-                return RQ_OK;
-        }
-        if (strcmp(name, "all") == 0) {
-                o->all = true;
-                return RQ_OK;
-        }
-        if (strcmp(name, "replace") == 0) {
-                o->replace = true;
-                return RQ_OK;
-        }
         const flag *f = find(name, size);
-        if (f == NULL)
+        if (f == NULL || (!f->has_value && equals != NULL) ||
+            (o->verify && f->offset == offsetof(restore_options, list)))
                 return rq_buf_printf(problem, "unknown option %s", word) < 0 ? RQ_ENOMEM : RQ_ECONFIG;
+        void *member = (char *) o + f->offset;
+        if (!f->has_value) {
+                *(bool *) member = true;
+                return RQ_OK;
+        }
         const char *value = equals != NULL ? equals + 1 : *at + 1 < argc ? argv[++*at] : "";
-        const bool may_be_empty = equals != NULL && f->place == offsetof(restore_options, extensions);
+        const bool may_be_empty = equals != NULL && f->offset == offsetof(restore_options, extensions_path);
         if (value[0] == '\0' && !may_be_empty)
                 return rq_buf_printf(problem, "--%s needs a value", f->name) < 0 ? RQ_ENOMEM : RQ_ECONFIG;
-        *(const char **) (void *) ((char *) o + f->place) = value;
+        *(const char **) member = value;
         return RQ_OK;
 }
 
@@ -123,7 +76,7 @@ static rq_err check(const restore_options *o, rq_buf *problem) {
                 return complain(problem, "only one of --latest, --object, --to-time and --to-index is allowed");
         if (o->cluster != NULL && o->object != NULL)
                 return complain(problem, "only one of --cluster and --object is allowed");
-        if (o->extensions != NULL && o->to == NULL)
+        if (o->extensions_path != NULL && o->to == NULL)
                 return complain(problem, "--extensions-path requires --to. For a data directory, pass it to the node");
         if (o->database != NULL && o->to == NULL)
                 return complain(problem, "--database requires --to. A data directory gets all databases");
@@ -140,7 +93,7 @@ static rq_err check(const restore_options *o, rq_buf *problem) {
 }
 
 rq_err restore_options_read(int argc, char **argv, restore_options *ret_options, rq_buf *problem) {
-        restore_options o = { .verify = strcmp(argv[0], "verify-backup") == 0 };
+        restore_options o = { .verify = strcmp(argv[0], RQD_VERIFY_BACKUP) == 0 };
         for (int i = 1; i < argc; i++) {
                 const char **place = o.verify && o.from == NULL ? &o.from : &o.data_dir;
                 if (argv[i][0] == '-') {

@@ -19,7 +19,7 @@ typedef struct restore_options {
         bool all;                /* or all of them, as an archive */
         const char *data_dir;    /* or the folder of a node */
         const char *to_time, *to_index; /* a moment of a continuous backup */
-        const char *extensions;  /* for replaying it into a file; may be "" */
+        const char *extensions_path; /* for replaying it into a file; may be "" */
         bool latest;             /* said, which isn't needed */
         bool replace;            /* the node that is in data_dir */
 } restore_options;
@@ -27,7 +27,5 @@ typedef struct restore_options {
 /* argv[0] is the command. Flags have one dash or two, and their value behind '=' or as the next word. Errors:
  * RQ_ECONFIG, with one line in *problem. */
 rq_err restore_options_read(int argc, char **argv, restore_options *ret_options, rq_buf *problem);
-
-extern const char restore_usage[], verify_usage[];
 
 #endif

@@ -5,17 +5,12 @@
 #include <string.h>
 
 #include "base/cleanup.h"
+#include "config/rqd_commands.h"
 #include "ipc/ipc_frame.h"
 #include "log/log.h"
 #include "upload/service_call.h"
 
 static void config_freep(rq_config **config) { *config = rq_config_free(*config); }
-
-static const char usage[] =
-        "Usage: rqd backup-now [flags] [DATA_DIR]\n"
-        "\n"
-        "Makes an automatic backup now, and waits for it. The node must be running with\n"
-        "-auto-backup. Pass the node's data directory, -config and -run-dir.\n";
 
 static bool is_help(const char *word) {
         return strcmp(word, "--help") == 0 || strcmp(word, "-help") == 0 || strcmp(word, "-h") == 0;
@@ -26,7 +21,7 @@ int now_command(int argc, char **argv) {
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
         rq_config_action action = RQ_CONFIG_RUN;
         if (argc == 2 && is_help(argv[1])) {
-                (void) fputs(usage, stdout);
+                (void) fputs(RQD_BACKUP_NOW_USAGE, stdout);
                 return RQ_EXIT_OK;
         }
         rq_log_open("rqd", RQ_LOG_PLAIN, LOG_WARNING);

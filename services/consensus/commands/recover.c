@@ -13,6 +13,7 @@
 #include "commands/recovery_plan.h"
 #include "commands/rejoining.h"
 #include "config/last_run.h"
+#include "config/rqd_commands.h"
 #include "io/read_only_io.h"
 #include "io/succession_file.h"
 #include "log/log.h"
@@ -130,26 +131,8 @@ static rq_err rebuild(int data_fd, const survivor *s, bool force) {
         return rejoining_rebuild(data_fd, s->o.dir_fd, s->o.data_dir, f);
 }
 
-static const char usage_text[] =
-        "Usage: rqd recover [--yes [--force]] [flags] DATA_DIR\n"
-        "  Recovers from the permanent loss of a majority, or from a damaged log. Shows\n"
-        "  what a cluster of only this node would keep; --yes creates that cluster. The\n"
-        "  node must be stopped. Writes that only the continuous backup has are replayed.\n"
-        "  flags: the node's, such as -auto-backup FILE or -config FILE. By default,\n"
-        "  those of its last start.\n"
-        "  --force: even if a majority is running, or another node was recovered.\n"
-        "\n"
-        "       rqd recover --rejoin DATA_DIR\n"
-        "  After another node was recovered: quarantines this node's data, so that it\n"
-        "  joins the recovered cluster at its next start.\n"
-        "\n"
-        "       rqd recover --rebuild [--force] DATA_DIR\n"
-        "  Quarantines this node's data, so that it copies the data from the other nodes\n"
-        "  at its next start. They must be a majority.\n"
-        "  --force: with a witness, after you have checked that another full node leads.\n";
-
 static int usage(const char *problem) {
-        (void) fprintf(stderr, "rqd recover: %s\n%s", problem, usage_text);
+        (void) fprintf(stderr, "rqd recover: %s\n%s", problem, RQD_RECOVER_USAGE);
         return RQ_EXIT_CONFIG;
 }
 
@@ -222,7 +205,9 @@ static int run(wish *w) {
 /* Takes this command's own flags out of argv. Returns how many words are left. */
 static int take_flags(int argc, char **argv, wish *w) {
         const struct { const char *word; bool *to; } flags[] = {
-                { "yes", &w->yes }, { "force", &w->force }, { "rejoin", &w->rejoin }, { "rebuild", &w->rebuild },
+#define X(member, name) { name, &w->member },
+                RQD_RECOVER_SWITCHES(X)
+#undef X
         };
         int kept = 1;
         for (int i = 1; i < argc; i++) {
@@ -269,7 +254,7 @@ int recovery_main(int argc, char **argv) {
         rq_log_open("rqd recover", RQ_LOG_PLAIN, LOG_INFO);
         for (int i = 1; i < argc; i++)
                 if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
-                        return fputs(usage_text, stdout) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
+                        return fputs(RQD_RECOVER_USAGE, stdout) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
         argc = take_flags(argc, argv, &w);
         if (argc == 1)
                 return usage("the data directory is missing");

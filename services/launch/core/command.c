@@ -4,19 +4,15 @@
 #include <string.h>
 
 #include "base/edit_distance.h"
+#include "config/rqd_commands.h"
 
 #define RUN "rqd DATA_DIR runs a node, and creates it if necessary"
 #define STOP "stop rqd with SIGTERM or Ctrl-C (under systemd: systemctl stop rq.target)"
 
 static const struct { const char *word; command_kind kind; const char *meant; } commands[] = {
-        { "doctor",  COMMAND_DOCTOR,  "did you mean rqd doctor?" },
-        { "recover", COMMAND_RECOVER, "did you mean rqd recover?" },
-        { "accept-damage", COMMAND_STORE, "did you mean rqd accept-damage?" },
-        { "backup-now", COMMAND_BACKUP, "did you mean rqd backup-now?" },
-        { "restore", COMMAND_BACKUP, "did you mean rqd restore?" },
-        { "verify-backup", COMMAND_BACKUP, "did you mean rqd verify-backup?" },
-        { "help",    COMMAND_HELP,    "did you mean rqd help?" },
-        { "version", COMMAND_VERSION, "did you mean rqd version?" },
+#define X(name, kind) { name, kind, "did you mean rqd " name "?" },
+        RQD_COMMANDS(X)
+#undef X
 };
 
 /* Commands of other programs of this kind. */
@@ -52,7 +48,7 @@ command_kind command_of(const char *word, const char **ret_advice) {
                 }
         /* The first letter is seldom wrong: "sector" is no "doctor". */
         for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
-                if (lower[0] == commands[i].word[0] &&
+                if (commands[i].kind != COMMAND_NONE && lower[0] == commands[i].word[0] &&
                     rq_is_mistyped(rq_bytes_text(lower), rq_bytes_text(commands[i].word), &distance)) {
                         *ret_advice = commands[i].meant;
                         return COMMAND_WRONG;

@@ -10,6 +10,7 @@
 
 #include "base/cleanup.h"
 #include "base/sibling.h"
+#include "config/rqd_commands.h"
 #include "core/programs.h"
 #include "service/service.h"
 
@@ -82,10 +83,6 @@ int links_command(const char *directory) {
 }
 
 int links_help(void) {
-        (void) fputs("Usage: rqd links [DIR]\n"
-                     "\n"
-                     "Creates rqctl, rqsql, rq-proxy and the services as symbolic links to rqd, if it\n"
-                     "is the one file with all programs. DIR defaults to the file's own directory.\n"
-                     "It is safe to repeat, and never replaces another file.\n", stdout);
+        (void) fputs(RQD_LINKS_USAGE, stdout);
         return RQ_EXIT_OK;
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "config/rqd_commands.h"
 #include "disk/catalog_file.h"
 #include "disk/repaired_files.h"
 #include "disk/repairs_file.h"
@@ -151,17 +152,6 @@ int verify_pages_main(int argc, char **argv) {
 
 /* --- accepting --------------------------------------------------------------------------------- */
 
-static const char usage[] =
-        "Usage: rqd accept-damage [--database NAME] DATA_DIR\n"
-        "\n"
-        "Accepts the present content of a damaged database on a stopped node, so that the\n"
-        "rest of its data can be exported. The damaged pages get new checksums, and\n"
-        "queries can then return wrong rows. Unreadable pages are overwritten with zeros.\n"
-        "\n"
-        "Use it only if no other node and no backup has a good copy. Copy DATA_DIR first.\n"
-        "\n"
-        "  --database NAME  the database's name or id (default: the default database)\n";
-
 static rq_err find_database(int store_fd, const char *name, uint64_t *ret_number, int *ret_fd) {
         RQ_CLEANUP(catalog_done) database_catalog catalog = {0};
         (void) catalog_file_read(&files_io_kernel, store_fd, &catalog);
@@ -212,26 +202,36 @@ static rq_err accept_database(int store_fd, const char *name) {
         return RQ_OK;
 }
 
+/* Takes "--name VALUE" or "--name=VALUE" at argv[*i]. */
+static bool take_value(char **argv, int *i, const char *option, const char **value) {
+        const size_t size = strlen(option);
+        const char *word = argv[*i];
+        if (strncmp(word, option, size) != 0 || (word[size] != '=' && (word[size] != '\0' || argv[*i + 1] == NULL)))
+                return false;
+        *value = word[size] == '=' ? word + size + 1 : argv[++*i];
+        return true;
+}
+
 int accept_damage_main(int argc, char **argv) {
-        static const char flag[] = "--database";
-        const char *name = DEFAULT_DATABASE_NAME, *data_dir = NULL;
+        const char *database = DEFAULT_DATABASE_NAME, *data_dir = NULL;
         char path[PATH_MAX];
         bool is_wrong = false;
         rq_log_open("rqd accept-damage", RQ_LOG_PLAIN, LOG_INFO);
         for (int i = 1; i < argc; i++) {
                 if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
-                        return fputs(usage, stdout) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
-                if (strcmp(argv[i], flag) == 0 && i + 1 < argc)
-                        name = argv[++i];
-                else if (strncmp(argv[i], "--database=", sizeof flag) == 0)
-                        name = argv[i] + sizeof flag;
-                else if (argv[i][0] != '-' && data_dir == NULL)
+                        return fputs(RQD_ACCEPT_DAMAGE_USAGE, stdout) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
+#define X(variable, name)                                                                                              \
+        if (take_value(argv, &i, "--" name, &(variable)))                                                              \
+                continue;
+                RQD_ACCEPT_DAMAGE_VALUES(X)
+#undef X
+                if (argv[i][0] != '-' && data_dir == NULL)
                         data_dir = argv[i];
                 else
                         is_wrong = true;
         }
         if (is_wrong || data_dir == NULL) {
-                (void) fputs(usage, stderr);
+                (void) fputs(RQD_ACCEPT_DAMAGE_USAGE, stderr);
                 return RQ_EXIT_CONFIG;
         }
         RQ_CLEANUP(rq_closep) int store_fd = open_store(data_dir, path), lock_fd = -1;
@@ -239,5 +239,5 @@ int accept_damage_main(int argc, char **argv) {
                                       : rq_become_owner(store_fd, path);
         if (r < 0 || rq_folder_lock(store_fd, "lock", path, 0, &lock_fd) < 0)
                 return RQ_EXIT_FAILURE;
-        return accept_database(store_fd, name) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
+        return accept_database(store_fd, database) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
 }

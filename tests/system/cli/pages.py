@@ -31,7 +31,7 @@ def catalog(build):
 def check_flags(t, build, flags):
     for program in PROGRAMS:
         with open(os.path.join(build, "man", program + ".8")) as f:
-            page = f.read()
+            page = re.sub(r"^\.Sh COMMANDS\n.*?(?=^\.Sh )", "", f.read(), flags=re.M | re.S)  # check_rqd_commands() reads that
         items = dict(re.findall(r"^\.It Fl -?([a-z][a-z-]*)(?: Ar \S+)?\n((?:[^.\n].*\n)*)", page, re.M))
         wanted = {name for name, (_, users) in flags.items() if program in users}
         t.check(set(items) == wanted, "%s.8 and the catalog differ in %s" % (program, sorted(set(items) ^ wanted)))
@@ -55,6 +55,19 @@ def check_short_help(t, build):
         done = subprocess.run([rqd, command, "--help"], capture_output=True, text=True, check=False)
         t.check("\n  rqd %s " % command in shown, "rqd --help lists %s" % command)
         t.check(done.returncode == 0 and done.stdout.startswith("Usage: rqd " + command) and max(map(len, done.stdout.splitlines())) <= 80, "rqd %s --help: %s" % (command, done))
+
+
+def check_rqd_commands(t, build):
+    """rqd.8 lists the options of each command's --help. rqd doctor has a page of its own."""
+    rqd = os.path.join(build, "bin", "rqd")
+    with open(os.path.join(build, "man", "rqd.8")) as f:
+        section = f.read().partition(".Sh COMMANDS\n")[2].partition(".Sh ")[0]
+    items = dict(item.split("\n", 1) for item in section.split(".It Cm ")[1:])
+    listed = re.findall(r"^  rqd ([a-z-]+)", subprocess.run([rqd, "--help"], capture_output=True, text=True, check=False).stdout, re.M)
+    t.check(len(items) > 5 and list(items) == listed, "rqd.8 has the commands %s, and --help %s" % (list(items), listed))
+    for command in sorted(set(items) - {"doctor", "help", "version"}):
+        shown = subprocess.run([rqd, command, "--help"], capture_output=True, text=True, check=False).stdout
+        t.check(re.findall(r"^  --([a-z-]+)", shown, re.M) == re.findall(r"^\.It Fl -([a-z-]+)", items[command], re.M), "rqd.8 has the options of %s" % command)
 
 
 def check_shell(t, build):
@@ -218,22 +231,37 @@ OFFERS = [
     ("rqsql -m ta", {"table", "tabs"}),
     ("rqsql --init ", FILES),
     ("rqsql --branch ", {"new"}),
+    ("rqd ver", {"verify-backup", "version"}),
+    ("rqd restore --to-", {"--to-index", "--to-time"}),
+    ("rqd restore --from ", FILES),
+    ("rqd restore --to=sh", {"shop.db"}),
+    ("rqd restore --cluster ", set()),
+    ("rqd restore --replace da", {"data"}),
+    ("rqd verify-backup sh", {"shop.db"}),
+    ("rqd verify-backup --ob", {"--object"}),
+    ("rqd verify-backup --to-", set()),
+    ("rqd recover --rej", {"--rejoin"}),
+    ("rqd recover --yes -log-format ", {"json", "plain"}),
+    ("rqd accept-damage --datab", {"--database"}),
+    ("rqd doctor --credentials ", FILES),
     ("rq-proxy -local-reads ", {"auto", "off", "on"}),
     ("rq-proxy -buffer-dir ", {"data"}),
 ]
 
 
-def offers_of_bash(lines, folder):
+def offers_of_bash(lines, folder, build):
     for line in lines:
         program, words = line.split()[0], re.findall(r"[=:]|[^ =:]+|(?<= )$", line)
-        script = "source %s/%s.bash; COMP_WORDS=(%s) COMP_CWORD=%d; _%s; echo \"${COMPREPLY[@]}\"" % (
-            COMPLETIONS, program, " ".join("'%s'" % word for word in words), len(words) - 1, program.replace("-", "_"))
+        directory, function = (build + "/completion", "rq") if program == "rqd" else (COMPLETIONS, program.replace("-", "_"))
+        script = "source %s/%s.bash; COMP_WORDS=(%s) COMP_CWORD=%d; _%s %s; echo \"${COMPREPLY[@]}\"" % (
+            directory, program, " ".join("'%s'" % word for word in words), len(words) - 1, function, program)
         yield subprocess.run(["bash", "--norc", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=folder, check=False).stdout.split()
 
 
-def offers_of_fish(lines, folder):
+def offers_of_fish(lines, folder, build):
     """Fish also offers words that only contain the typed letters, if none begins with them."""
     script = "".join("source %s/%s.fish; " % (COMPLETIONS, program) for program in ("rqctl", "rqsql", "rq-proxy"))
+    script += "source %s/completion/rqd.fish; function rqd; end; " % build
     script += "function rqctl; end; function rqsql; end; function rq-proxy; end; " + "".join("complete -C '%s'; echo END; " % line for line in lines)
     output = subprocess.run(["fish", "--no-config", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=folder, check=False).stdout
     for line, part in zip(lines, output.split("END\n")):
@@ -241,11 +269,11 @@ def offers_of_fish(lines, folder):
         yield [offer for offer in offers if offer.startswith(re.split("[ =]", line)[-1])]
 
 
-def offers_of_zsh(lines, folder):
+def offers_of_zsh(lines, folder, build):
     """Zsh completes only on a terminal. A widget inserts all matches into the line, and the program is a function that prints it."""
-    setup = ("fpath=(%s $fpath); autoload -Uz compinit; compinit -u -D; zstyle ':completion:*' insert true; "
+    setup = ("fpath=(%s %s/completion $fpath); autoload -Uz compinit; compinit -u -D; zstyle ':completion:*' insert true; "
              "all() { _main_complete; compstate[insert]=all }; zle -C all complete-word all; bindkey '^I' all; "
-             "rqctl rqsql rq-proxy() { print -r -- GOT''TEN $* >>../offers }\n" % COMPLETIONS)
+             "rqd rqctl rqsql rq-proxy() { print -r -- GOT''TEN $* >>../offers }\n" % (COMPLETIONS, build))
     with open(os.path.join(folder, "../.zshrc"), "w") as f:
         f.write(setup)
     main, terminal = pty.openpty()
@@ -279,7 +307,7 @@ def check_offers(t, build, folder):
             followers.setdefault("rqctl %s " % first, set()).update([second] if second else FILES)
     wanted = {**followers, **dict(OFFERS)}
     for offers_of in (offers_of_bash, offers_of_fish, offers_of_zsh):
-        got = dict(zip(wanted, offers_of(list(wanted), folder)))
+        got = dict(zip(wanted, offers_of(list(wanted), folder, build)))
         for line, words in wanted.items():
             t.check(line in got and set(got[line]) == words, "%s %r: %s, not %s" % (offers_of.__name__, line, got.get(line), sorted(words)))
 
@@ -345,6 +373,7 @@ def main():
     t = Tally()
     check_flags(t, build, catalog(build))
     check_short_help(t, build)
+    check_rqd_commands(t, build)
     check_shell(t, build)
     check_control(t, build)
     check_proxy(t, build)

@@ -33,7 +33,7 @@ static void test_taken(void **state) {
         assert_int_equal(READ("restore", "--from", "b.json", "--replace", "node"), RQ_OK);
         assert_true(o.replace && strcmp(o.data_dir, "node") == 0);
         assert_int_equal(READ("restore", "--from", "b.json", "--to-index=7", "--to=x.db", "-extensions-path="), RQ_OK);
-        assert_string_equal(o.extensions, "");
+        assert_string_equal(o.extensions_path, "");
         assert_int_equal(READ("verify-backup", "b.json", "--object", "k"), RQ_OK);
         assert_true(o.verify);
         assert_string_equal(o.from, "b.json");
