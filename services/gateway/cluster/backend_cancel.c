@@ -69,6 +69,11 @@ static void on_deadline(exchange *ex) {
                 exchange_set_deadline(ex, TIMEOUT_DEFAULT_S * UINT64_C(1000000));
                 return;
         }
+        if (phase == OP_SENT && operation_is_write(ex) && progress_of(ex)->has_lost_store &&
+            exchange_time_left_us(ex) > 0) {
+                backend_seek_result(ex);
+                return;
+        }
         ex->gw->metrics.gateway.deadlines_passed++;
         backend_cancel(ex->gw, ex->id);
         if (phase == OP_STREAMING)

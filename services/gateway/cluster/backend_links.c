@@ -6,6 +6,8 @@
 #include "cluster/backend_results.h"
 #include "cluster/write_locks.h"
 
+#define STORE_LOST_TEXT "rq-store was restarted, or the connection to it broke"
+
 /* The next exchange whose operation a service has; NULL at the end. *cursor starts at 0. */
 static exchange *next_sent(const gateway *gw, uint32_t *cursor) {
         exchange *ex = exchange_next(&gw->exchanges, cursor);
@@ -21,8 +23,7 @@ static void send_read_again(exchange *ex) {
         if (backend_changes_branch(ex)) {
                 backend_fail_with(ex, FAILED_UNKNOWN, FAILED_OTHER, "the connection to rq-store broke");
         } else if (!backend_step_is_repeatable(ex)) {
-                backend_fail_with(ex, FAILED_UNKNOWN, FAILED_NO_TRANSACTION,
-                                  "rq-store was restarted, or the connection to it broke");
+                backend_fail_with(ex, FAILED_UNKNOWN, FAILED_NO_TRANSACTION, STORE_LOST_TEXT);
         } else if (progress_of(ex)->retries[RETRY_LOST_LINK] + 1 >= LINKS_LOST_MAX) {
                 const bool is_suspect = !request->of_catalog && !request->has_own_sql; /* only a client's SQL is */
                 backend_fail_with(ex, FAILED_REFUSED, is_suspect ? FAILED_CRASHED : FAILED_STORE_FAILED,
@@ -32,6 +33,19 @@ static void send_read_again(exchange *ex) {
                 progress_retry(ex, RETRY_LOST_LINK);
                 backend_try_send(ex);
         }
+}
+
+/* A barrier is a strong read: it passes when this node's store has applied all that was logged before it. Returns NULL
+ * without memory. */
+static exchange *open_barrier(gateway *gw) {
+        exchange *barrier = exchange_open_internal(gw, LOST_LINK_WAIT_MS * UINT64_C(1000));
+        if (barrier != NULL)
+                operation_prepare(barrier)->horizon = HORIZON_BARRIER;
+        return barrier;
+}
+
+static void start_barrier(exchange *barrier, operation_done *done) {
+        backend_start_internal(barrier, WAY_READ, READ_STRONG, "SELECT 1", done);
 }
 
 /* --- consensus --------------------------------------------------------------------------------------------------- */
@@ -49,8 +63,7 @@ static bool has_led_since(const exchange *ex) {
 
 static void send_barrier(gateway *gw);
 
-/* The barrier is a strong read. Writes from before its break of the link have their results by now, or never were in
- * the log. */
+/* Writes from before the barrier's break of the link have their results by now, or never were in the log. */
 static void on_barrier_passed(exchange *barrier, unsigned status, rq_bytes result) {
         gateway *gw = barrier->gw;
         const uint64_t breaks = *(const uint64_t *) exchange_own(barrier);
@@ -85,12 +98,10 @@ static void send_barrier(gateway *gw) {
         bool is_wanted = false;
         for (uint32_t cursor = 0; (ex = next_sent(gw, &cursor)) != NULL;)
                 is_wanted |= awaits_barrier(ex) && progress_of(ex)->lost_at > gw->barriers;
-        if (!is_wanted || gw->node.role != ROLE_LEADER ||
-            (barrier = exchange_open_internal(gw, LOST_LINK_WAIT_MS * UINT64_C(1000))) == NULL)
+        if (!is_wanted || gw->node.role != ROLE_LEADER || (barrier = open_barrier(gw)) == NULL)
                 return;
         *(uint64_t *) exchange_own(barrier) = gw->barriers = gw->breaks;
-        operation_prepare(barrier)->horizon = HORIZON_BARRIER;
-        backend_start_internal(barrier, WAY_READ, READ_STRONG, "SELECT 1", on_barrier_passed);
+        start_barrier(barrier, on_barrier_passed);
 }
 
 void backend_consensus_ready(gateway *gw) {
@@ -123,6 +134,27 @@ void backend_consensus_down(gateway *gw) {
 }
 
 /* --- the store --------------------------------------------------------------------------------------------------- */
+
+/* If the barrier has failed, the store may still be running the writes. Their next deadline sends another. */
+static void on_store_caught_up(exchange *barrier, unsigned status, rq_bytes result) {
+        gateway *gw = barrier->gw;
+        exchange *ex;
+        (void) result;
+        exchange_free(barrier);
+        gw->seeks_results = false;
+        for (uint32_t cursor = 0; status == 200 && (ex = next_sent(gw, &cursor)) != NULL;)
+                if (progress_of(ex)->phase == OP_SENT && progress_of(ex)->misses_result)
+                        backend_fail_with(ex, FAILED_UNKNOWN, FAILED_OTHER, STORE_LOST_TEXT);
+}
+
+void backend_seek_result(exchange *ex) {
+        progress_miss_result(ex);
+        exchange *barrier = ex->gw->seeks_results ? NULL : open_barrier(ex->gw);
+        if (barrier == NULL)
+                return;
+        ex->gw->seeks_results = true;
+        start_barrier(barrier, on_store_caught_up);
+}
 
 /* Writes continue to wait: the store keeps their results, or consensus reports that they are lost. But if a part of a
  * result has arrived, the write is done, and nobody sends the rest. */

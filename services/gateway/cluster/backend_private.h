@@ -16,6 +16,12 @@ void backend_enter_trial(exchange *ex);
 
 bool backend_waits_for_link(const exchange *ex);
 
+/* --- backend_links.c --------------------------------------------------------------------------------------------- */
+
+/* A write has had no result since the store's link broke. The store may have applied it, told consensus, and ended
+ * before the result left. The write ends once a barrier shows that the store has caught up. */
+void backend_seek_result(exchange *ex);
+
 /* --- backend_replies.c ------------------------------------------------------------------------------------------- */
 
 /* Its database doesn't exist, and nothing was done. If the number was only a hint, the name is confirmed. */

@@ -69,6 +69,12 @@ static void clear_outcome(operation_outcome *outcome) {
         outcome->result.size = 0;
 }
 
+/* A write whose result may be lost doesn't wait for its whole time limit, which is an hour for a load. */
+static void shorten_wait(exchange *ex) {
+        const uint64_t left_us = exchange_time_left_us(ex), limit_us = LOST_LINK_WAIT_MS * UINT64_C(1000);
+        exchange_set_deadline(ex, left_us < limit_us ? left_us : limit_us);
+}
+
 void progress_start(exchange *ex) {
         if (progress_of(ex)->phase == OP_ENDED)
                 clear_outcome(&ex->op->outcome);
@@ -83,10 +89,12 @@ void progress_send(exchange *ex, const operation_attempt *attempt, uint64_t now_
         operation_progress *progress = own_progress(ex);
         fire(ex, OP_ON_SEND);
         progress->attempt = *attempt;
-        progress->has_lost_store = ipc_connector_link(ex->gw->store) == NULL;
+        progress->has_lost_store = progress->misses_result = false;
         if (progress->first_sent_us == 0)
                 progress->first_sent_us = now_us;
         exchange_set_deadline(ex, ex->deadline_us - now_us);
+        if (ipc_connector_link(ex->gw->store) == NULL)
+                progress_lose_store(ex);
 }
 
 bool progress_may_retry(const exchange *ex) { return phase_after(ex, OP_ON_REFUSE) != OP_INVALID; }
@@ -99,14 +107,13 @@ void progress_retry(exchange *ex, retry_cause cause) {
 }
 
 void progress_lose_link(exchange *ex) {
-        const uint64_t left_us = exchange_time_left_us(ex), limit_us = LOST_LINK_WAIT_MS * UINT64_C(1000);
         fire(ex, OP_ON_LOSE_LINK);
         own_progress(ex)->lost_at = ex->gw->breaks;
-        exchange_set_deadline(ex, left_us < limit_us ? left_us : limit_us);
+        shorten_wait(ex);
 }
 
 void progress_collect(exchange *ex) {
-        if (progress_of(ex)->phase == OP_IN_DOUBT) /* the store has the rest, too */
+        if (progress_of(ex)->phase == OP_IN_DOUBT || progress_of(ex)->has_lost_store) /* the store has the rest, too */
                 exchange_set_deadline(ex, exchange_time_left_us(ex));
         fire(ex, OP_ON_COLLECT);
 }
@@ -127,7 +134,17 @@ void progress_end(exchange *ex) {
 
 bool progress_take_audit(exchange *ex) { return !RQ_TAKE(own_progress(ex)->was_audited, true); }
 
-void progress_lose_store(exchange *ex) { own_progress(ex)->has_lost_store = true; }
+void progress_lose_store(exchange *ex) {
+        own_progress(ex)->has_lost_store = true;
+        if (progress_of(ex)->phase == OP_SENT)
+                shorten_wait(ex);
+}
+
+void progress_miss_result(exchange *ex) {
+        rq_assert(progress_of(ex)->phase == OP_SENT && progress_of(ex)->has_lost_store);
+        own_progress(ex)->misses_result = true;
+        shorten_wait(ex);
+}
 
 void progress_clear_credit(exchange *ex) { own_progress(ex)->credit_due = 0; }
 

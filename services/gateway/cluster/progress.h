@@ -34,6 +34,7 @@ typedef struct operation_progress {
         operation_attempt attempt;
         uint64_t lost_at;       /* OP_IN_DOUBT: the break of the link to consensus that caused it (gateway.breaks) */
         bool has_lost_store;    /* the link to the store has been down since it was sent, at any time */
+        bool misses_result;     /* and no result has come for LOST_LINK_WAIT_MS after that */
         uint64_t credit_due;    /* bytes that were passed on, and not yet given back to the store */
         ipc_window window;      /* where the store puts its chunks; without data: they come in messages */
 } operation_progress;
@@ -75,7 +76,9 @@ void progress_end(exchange *ex);
 
 /* True the first time. */
 bool progress_take_audit(exchange *ex);
+/* After each of these two, a write in OP_SENT reaches a deadline within LOST_LINK_WAIT_MS. */
 void progress_lose_store(exchange *ex);
+void progress_miss_result(exchange *ex);
 void progress_clear_credit(exchange *ex);
 /* Takes the window. */
 void progress_set_window(exchange *ex, ipc_window *window);

@@ -34,7 +34,7 @@ enum {
         FILE_CREDIT_BYTES      = 2 * 1024 * 1024,  /* the same for a backup, with fewer turns for so many bytes */
         LINK_WAIT_MS           = 3000, /* how long a request that wasn't sent waits for a service that restarts */
         STORE_RESTART_MS       = 10000, /* writes wait longer for the store, until it has been gone for this long */
-        LOST_LINK_WAIT_MS      = 10000, /* how long a write waits for its result when its link to consensus broke */
+        LOST_LINK_WAIT_MS      = 10000, /* how long a write waits for its result after a link broke */
         STATUS_WAIT_MS         = 1000,
         /* If there are too many requests, one whose body takes longer than this gives way. */
         ARRIVING_MS            = 1000,
@@ -176,6 +176,7 @@ typedef struct gateway {
         struct response_budget *responses; /* session/response_budget.h */
         uint64_t breaks;              /* how often the link to consensus broke so far */
         uint64_t barriers;            /* the last of these breaks for which a barrier was sent */
+        bool seeks_results;           /* a barrier is in progress for results that may be lost with the store's link */
         json_body *bodies[JSON_BODIES_KEPT];
         size_t body_count;
         gateway_join joins[GATEWAY_JOINS_MAX];

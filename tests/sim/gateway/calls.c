@@ -145,7 +145,6 @@ bool calls_abandon(world *w, sim_call *c) {
         if (c->state != CALL_PENDING)
                 return false;
         c->state = CALL_UNKNOWN;
-        c->socket.n->process.has_abandoned_load |= c->job->kind == JOB_LOAD && c->socket.n->process.service != NULL;
         end_call(w, c);
         return true;
 }

@@ -90,25 +90,13 @@ static bool is_over(world *w) {
         return false;
 }
 
-/* The last chunk of a load may run for an hour. If its result is lost with the store's link, the gateway waits that
- * long, and the run does not. */
-static void end_lost_loads(world *w) {
-        for (unsigned i = 0; i < w->node_count; i++) {
-                const gateway_process *p = &w->nodes[i]->process;
-                if (p->has_abandoned_load && p->has_lost_store && embedded_look(p->service).requests > 0)
-                        faults_kill_gateway(w, w->nodes[i]);
-        }
-}
-
 static void begin(world *w, gateway_phase phase) {
         gateway_mode *g = &w->gateways;
         g->phase = phase;
         g->idle_since_us = g->probes_done = 0;
         world_trace(w, (trace_record) { .event = TRACE_PHASE, .node = TRACE_NOBODY, .peer = TRACE_NOBODY,
                                         .count = phase });
-        if (phase == PHASE_FREEING) {
-                end_lost_loads(w);
-        } else if (phase == PHASE_ALONE) {
+        if (phase == PHASE_ALONE) {
                 g->calm_leaders = w->checks.leader_changes;
                 g->calm_timeouts = sum_of_views(w).lock_timeouts;
         } else if (phase == PHASE_CALM) {

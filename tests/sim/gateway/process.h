@@ -17,8 +17,6 @@ typedef struct gateway_process {
         uint32_t effects_left; /* until it is killed; UINT32_MAX: it isn't */
         uint64_t incarnation;  /* counts starts and ends */
         uint64_t paused_until_us;
-        bool has_abandoned_load; /* its client has not waited for the response */
-        bool has_lost_store;     /* its link was down after the start */
 } gateway_process;
 
 void process_start(world *w, sim_node *n);

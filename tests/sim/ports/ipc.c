@@ -224,7 +224,6 @@ static void try_connect(void *arg) {
 
 static void on_closed(void *arg) {
         ipc_connector *c = arg;
-        c->link.n->process.has_lost_store |= c->link.role == IPC_STORE;
         link_down(&c->link);
         rq_timer_set(&c->retry, c->retry_us = RETRY_US_MIN);
 }
