@@ -272,6 +272,15 @@ def file_names():
         check(path.stem.lower() not in {"util", "utils", "misc", "helper", "helpers", "common"}, f"{rel(path)}: a name that says nothing")
 
 
+def function_names_are_unique() -> None:
+    """The one file links all programs. Its build checks this too, but only in --full."""
+    homes: dict[str, str] = {}
+    for path in (path for path in SOURCES if path.suffix == ".c" and not path.stem.endswith("_builtin")):
+        for name in set(re.findall(r"^(?!static|typedef)\w[\w *]*[ *](\w+)\([^;{]*\) \{", path.read_text(), re.M)) - {"main"}:
+            home = homes.setdefault(name, rel(path))
+            check(home == rel(path), f"{rel(path)}: {home} also defines {name}()")
+
+
 def lines_fit():
     """C and Java code and their comments have lines of 120 columns at the most."""
     for path in sorted({*SOURCES, *JAVA_SOURCES, *(ROOT / "tests").rglob("*.[ch]")}):
@@ -564,7 +573,7 @@ def error_codes_are_documented() -> None:
 
 
 def main():
-    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, consensus_has_parts, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, assertions_stay_on, versions_have_one_home, system_tests_are_sorted, file_names, lines_fit, no_dead_files, core_is_tested,
+    for rule in (include_direction, raft_is_pure, core_is_pure, rooms_depend_downwards, own_files_depend_downwards, gateway_has_layers, consensus_has_parts, sentences_say_who_acts, comments_say_who_acts, libraries_have_one_user, assertions_stay_on, versions_have_one_home, system_tests_are_sorted, file_names, function_names_are_unique, lines_fit, no_dead_files, core_is_tested,
                  flags_have_an_effect, log_fields_are_documented, handbook_quotes_lines, critical_findings_are_alarms, formats_are_announced, paths_of_one_machine,
                  tops_are_small, references_resolve, pages_are_sound, pages_that_are_named, python_names, commands_are_generated, error_codes_are_documented, openapi_is_the_api):
         rule()

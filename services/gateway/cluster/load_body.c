@@ -69,13 +69,13 @@ static void show(body_load *b) {
 static bool check_boot(load *l) {
         const node_view *node = &l->gw->node;
         if (l->data.size < BOOT_BYTES_MIN)
-                load_fail(l, 503, ERROR_INVALID_REQUEST, "EOF");
+                load_fail_with(l, 503, ERROR_INVALID_REQUEST, "EOF");
         else if (l->kind != LOAD_DATABASE)
                 load_fail_invalid(l, "invalid SQLite data");
         else if (node->role != ROLE_LEADER)
-                load_fail(l, 503, ERROR_WRONG_NODE, "not leader");
+                load_fail_with(l, 503, ERROR_WRONG_NODE, "not leader");
         else if (node->members != 1)
-                load_fail(l, 503, ERROR_CONFLICT, "not single-node");
+                load_fail_with(l, 503, ERROR_CONFLICT, "not single-node");
         else
                 return true;
         return false;

@@ -118,7 +118,7 @@ static void fail_full(load *l) {
         if (l->client != NULL && load_limit_needs_trial(&l->limit))
                 reason_add(l->client->conn, "above the limit, a load must need no further page, and none of its "
                                             "statements may fail. /db/execute shows a statement's error");
-        load_fail(l, 507, ERROR_DATABASE_FULL, text);
+        load_fail_with(l, 507, ERROR_DATABASE_FULL, text);
 }
 
 static void begin_skipping(load *l) {
@@ -140,9 +140,9 @@ static void on_key_asked(exchange *ex, unsigned status, rq_bytes result) {
         else if (is_new)
                 fail_full(l);
         else
-                load_fail(l, 503, ERROR_UNAVAILABLE,
-                          "the size limit refuses this load, and the check for an earlier one with its key did not "
-                          "finish: try again with the same key");
+                load_fail_with(l, 503, ERROR_UNAVAILABLE,
+                               "the size limit refuses this load, and the check for an earlier one with its key did "
+                               "not finish: try again with the same key");
 }
 
 /* A retry must not be told that nothing was loaded. So if its key may be known, a load without statements asks for the
@@ -180,7 +180,7 @@ static void on_failed(load *l, unsigned status, error_code error, const char *te
                 (void) snprintf(l->too_full, sizeof l->too_full, SIZE_LIMIT_EXCEEDED_TEXT);
                 refuse_for_size(l);
         } else if (l->phase == LOAD_COMMITTING && (may_be_logged || l->number == 0)) {
-                load_refuse(l, status, error, text);
+                load_send_error(l, status, error, text);
                 load_free(l);
         } else {
                 l->number += may_be_logged; /* the store may then have a load to discard, even after the first chunk */
@@ -193,11 +193,11 @@ static void on_rejected(load *l, uint8_t kind, error_code error, rq_bytes why) {
         char text[FAILURE_TEXT_BYTES];
         (void) snprintf(text, sizeof text, "%s: %.*s", l->nothing_done, (int) why.size, (const char *) why.data);
         if (kind == LOAD_REFUSED)
-                load_refuse(l, 503, error == ERROR_WRITE_SKIPPED ? error : ERROR_LOAD_ABORTED, text);
+                load_send_error(l, 503, error == ERROR_WRITE_SKIPPED ? error : ERROR_LOAD_ABORTED, text);
         else if (error == ERROR_READ_ONLY)
-                load_refuse(l, 409, error, text);
+                load_send_error(l, 409, error, text);
         else
-                load_refuse(l, 400, error != ERROR_NONE ? error : ERROR_INVALID_REQUEST, text);
+                load_send_error(l, 400, error != ERROR_NONE ? error : ERROR_INVALID_REQUEST, text);
         load_free(l);
 }
 
@@ -217,7 +217,7 @@ static void on_result_cut(load *l, uint64_t index) {
         (void) snprintf(text, sizeof text,
                         "committed at index %llu, but the result is too large to return; do not send it again",
                         (unsigned long long) index);
-        load_refuse(l, 500, ERROR_RESULT_LOST, text);
+        load_send_error(l, 500, ERROR_RESULT_LOST, text);
         load_free(l);
 }
 

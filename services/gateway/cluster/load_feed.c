@@ -101,5 +101,5 @@ void load_go_on(exchange *ex, load_next next) {
 }
 
 void load_give_up(exchange *ex, unsigned status, error_code error, const char *text) {
-        load_fail(load_of(ex), status, error, text);
+        load_fail_with(load_of(ex), status, error, text);
 }

@@ -68,11 +68,13 @@ void load_free(load *l);
 /* Frees the client's exchange, for a response on this connection. */
 http_conn *load_leave_client(load *l);
 /* Responds, if the client is still there. The load continues. */
-void load_refuse(load *l, unsigned status, error_code error, const char *text);
+void load_send_error(load *l, unsigned status, error_code error, const char *text);
 /* The same, and aborts the load, now or after the chunk in progress. */
-void load_fail(load *l, unsigned status, error_code error, const char *text);
-static inline void load_fail_invalid(load *l, const char *text) { load_fail(l, 400, ERROR_INVALID_REQUEST, text); }
-static inline void load_fail_busy(load *l, const char *text) { load_fail(l, 503, ERROR_OVERLOADED, text); }
+void load_fail_with(load *l, unsigned status, error_code error, const char *text);
+static inline void load_fail_invalid(load *l, const char *text) {
+        load_fail_with(l, 400, ERROR_INVALID_REQUEST, text);
+}
+static inline void load_fail_busy(load *l, const char *text) { load_fail_with(l, 503, ERROR_OVERLOADED, text); }
 /* The same, with a text that says that nothing was done. */
 void load_break_off(load *l, unsigned status, error_code error, const char *why);
 

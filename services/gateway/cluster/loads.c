@@ -42,7 +42,7 @@ http_conn *load_leave_client(load *l) {
         return conn;
 }
 
-void load_refuse(load *l, unsigned status, error_code error, const char *text) {
+void load_send_error(load *l, unsigned status, error_code error, const char *text) {
         const http_head head = { .status = status, .error = error, .retry_after_s = status == 503 };
         if (l->client == NULL)
                 return;
@@ -50,8 +50,8 @@ void load_refuse(load *l, unsigned status, error_code error, const char *text) {
         http_refuse_with(load_leave_client(l), head, text);
 }
 
-void load_fail(load *l, unsigned status, error_code error, const char *text) {
-        load_refuse(l, status, error, text);
+void load_fail_with(load *l, unsigned status, error_code error, const char *text) {
+        load_send_error(l, status, error, text);
         if (l->chunk == NULL)
                 load_abort(l);
 }
@@ -59,7 +59,7 @@ void load_fail(load *l, unsigned status, error_code error, const char *text) {
 void load_break_off(load *l, unsigned status, error_code error, const char *why) {
         char text[FAILURE_TEXT_BYTES + 64];
         (void) snprintf(text, sizeof text, "the load was broken off, %s: %s", l->nothing_done, why);
-        load_fail(l, status, error, text);
+        load_fail_with(l, status, error, text);
 }
 
 void load_gone(exchange *ex) {
