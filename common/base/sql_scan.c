@@ -61,10 +61,11 @@ size_t sql_scan_skip_blanks(rq_bytes sql, size_t at) {
 }
 
 size_t sql_scan_skip_space(rq_bytes sql, size_t at) {
-        at = sql_scan_skip_blanks(sql, at);
-        while (at < sql.size && sql.data[at] == '\v')
-                at = sql_scan_skip_blanks(sql, at + 1);
-        return at;
+        for (size_t size;; at += size) {
+                at = sql_scan_skip_blanks(sql, at);
+                if (at == sql.size || (size = sql_scan_unusual_blank_size(sql, at)) == 0)
+                        return at;
+        }
 }
 
 size_t sql_scan_skip_quoted(rq_bytes sql, size_t at) {

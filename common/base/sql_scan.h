@@ -36,6 +36,13 @@ static inline bool sql_scan_is_quote(uint8_t c) { return (sql_scan_classes[c] & 
  * Code that only classifies statements uses this wider test. */
 static inline bool sql_scan_is_space(uint8_t c) { return sql_scan_is_blank(c) || c == '\v'; }
 
+/* The size of a vertical tab or byte order mark at the start of a token, which are blanks for SQLite; or 0. */
+static inline size_t sql_scan_unusual_blank_size(rq_bytes sql, size_t at) {
+        if (sql.data[at] == 0xef && sql.size - at >= 3 && sql.data[at + 1] == 0xbb && sql.data[at + 2] == 0xbf)
+                return 3;
+        return sql.data[at] == '\v';
+}
+
 /* The lexeme that begins at `at`, which is less than sql.size. */
 sql_lexeme sql_scan(rq_bytes sql, size_t at);
 
@@ -44,7 +51,7 @@ sql_lexeme sql_scan_resume(rq_bytes sql, size_t at, char open);
 
 /* Each of these returns the offset after what it skips. An unterminated comment or quote extends to the end. */
 size_t sql_scan_skip_blanks(rq_bytes sql, size_t at); /* and comments */
-size_t sql_scan_skip_space(rq_bytes sql, size_t at);  /* the same, and vertical tabs */
+size_t sql_scan_skip_space(rq_bytes sql, size_t at);  /* the same, and unusual blanks */
 size_t sql_scan_skip_quoted(rq_bytes sql, size_t at); /* from its opening quote, including doubled quotes */
 
 static inline size_t sql_scan_skip_word(rq_bytes sql, size_t at) {

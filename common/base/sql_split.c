@@ -34,14 +34,6 @@ static phase phase_in_0_6(phase before, rq_bytes token) {
         return may_precede ? AFTER_CREATE : phase_after(AFTER_CREATE, token);
 }
 
-/* The size of a vertical tab or byte order mark at the start of a token, which are blanks for SQLite; or 0. */
-static size_t unusual_blank_size(rq_bytes text, size_t at) {
-        static const uint8_t mark[] = { 0xef, 0xbb, 0xbf };
-        if (text.size - at >= sizeof mark && memcmp(text.data + at, mark, sizeof mark) == 0)
-                return sizeof mark;
-        return text.data[at] == '\v';
-}
-
 /* Whether more text could extend the lexeme, or turn it into a comment. */
 static bool may_continue(rq_bytes text, size_t at, sql_lexeme lexeme) {
         return lexeme.end == text.size &&
@@ -70,7 +62,7 @@ static size_t skip_to_semicolon(rq_bytes text, size_t at) {
 static bool take_lexeme(sql_split *s, rq_bytes text) {
         const size_t at = s->at;
         s->is_ahead = false;
-        if (!s->has_rules_of_0_6 && (s->at += unusual_blank_size(text, at)) > at)
+        if (!s->has_rules_of_0_6 && (s->at += sql_scan_unusual_blank_size(text, at)) > at)
                 return true;
         const sql_lexeme lexeme = sql_scan(text, at);
         s->is_ahead = may_continue(text, at, lexeme);
@@ -131,15 +123,37 @@ static bool is_statement_end(rq_bytes text, size_t at) {
         return at == text.size || text.data[at] == ';' || text.data[at] == '\0';
 }
 
+/* Of BEGIN and COMMIT, in SQLite and in other databases. */
+static bool is_transaction_word(rq_bytes word) {
+        static const char *const words[] = {
+                "transaction", "deferred", "immediate", "exclusive", "concurrent", "readonly", "read", "only", "write",
+                "work", "tran", "isolation", "level", "serializable", "repeatable", "committed", "uncommitted",
+                "deferrable", "not", "and", "no", "chain", "release",
+        };
+        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+                if (sql_word_is(word, words[i]))
+                        return true;
+        return false;
+}
+
+static bool is_joining(rq_bytes token) { return token.size == 1 && strchr("=(),", token.data[0]) != NULL; }
+
+/* An item is a name, or a pragma's name with its value: tokens that touch, or are joined by a symbol. */
 bool sql_hides_statement(rq_bytes rest) {
         rq_bytes before = {0};
+        unsigned unknown_items = 0;
         for (size_t at = sql_scan_skip_space(rest, 0); !is_statement_end(rest, at);) {
                 const rq_bytes token = rq_bytes_of(rest.data + at, sql_scan(rest, at).end - at);
+                const bool begins_item = !is_joining(token) && !is_joining(before) &&
+                                         (before.size == 0 || before.data + before.size < token.data);
                 at = sql_scan_skip_space(rest, at + token.size);
                 /* The last word may be the transaction's name, or that of MySQL's COMMIT RELEASE. */
                 const bool may_be_last = sql_word_is(token, "release") ||
                                          (sql_word_is(before, "transaction") && !sql_word_is(token, "commit"));
                 if (begins_statement(token) && !(may_be_last && is_statement_end(rest, at)))
+                        return true;
+                const bool is_shell_command = token.data[0] == '.' || token.data[0] == '\\';
+                if (begins_item && !is_transaction_word(token) && (is_shell_command || ++unknown_items > 1))
                         return true;
                 before = token;
         }

@@ -34,8 +34,8 @@ static inline bool sql_split_has_begun(const sql_split *s) { return s->phase != 
 static inline bool sql_split_is_open(const sql_split *s) { return sql_split_has_begun(s) || s->open != 0; }
 
 /* Whether a semicolon is missing, as in BEGIN INSERT INTO t VALUES(1). rest: follows the first word of a statement that
- * rq runs without SQLite, such as BEGIN. Such a text must go to SQLite, which rejects it. Other unknown words, as in
- * COMMIT WORK, don't count, because released versions ignore them. */
+ * rq runs without SQLite, such as BEGIN. Such a text must go to SQLite, which rejects it. Released versions ignore
+ * any extra text, so one unknown word doesn't count, nor do the words of other databases, as in COMMIT AND NO CHAIN. */
 bool sql_hides_statement(rq_bytes rest);
 
 #endif

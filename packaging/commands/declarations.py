@@ -2,7 +2,7 @@
 
 import re
 import tomllib
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from pathlib import Path
 from typing import Any
 
@@ -108,7 +108,7 @@ def _check_option(option: Option, declaration: Declaration) -> None:
     _require(not unknown, f"{place}: unknown commands {sorted(unknown)}")
     _require(set(option.details) <= set(option.commands), f"{place}: has details for a command that does not take it")
     _require(option.completes in ("", "nothing", "file", "directory", "host", "group"), f"{place}: unknown value of completes")
-    _require(re.fullmatch(r"(\d+\.\d+)?", option.since), f"{place}: since takes a version such as 0.7")
+    _require(isinstance(option.since, str) and re.fullmatch(r"(\d+\.\d+)?", option.since), f'{place}: since takes a version in quotes, such as "0.7"')
     for other in declaration.options:
         if other is not option and other.name == option.name:
             _require(option.commands and not set(option.commands) & set(other.commands), f"{place}: declared twice for the same commands")
@@ -126,20 +126,26 @@ def _check_command(command: Command, declaration: Declaration) -> None:
     _require(set(command.requires) <= own, f"{command.name}: requires an option that it does not take")
 
 
+def _known_keys(kind: type[Option] | type[Command], row: dict[str, Any]) -> dict[str, Any]:
+    unknown = set(row) - {key.name for key in fields(kind)}
+    _require(not unknown, f"{row.get('name')}: unknown keys {sorted(unknown)}")
+    return row
+
+
 def _group(command: list[dict[str, Any]], **keys: Any) -> Group:
-    return Group(commands=[Command(**row) for row in command], **keys)
+    return Group(commands=[Command(**_known_keys(Command, row)) for row in command], **keys)
 
 
 def read(source: str) -> Declaration:
     try:
         data = tomllib.loads((ROOT / source).read_text(encoding="utf-8"))
         _require(set(data) <= {"option", "group"}, "only [[option]], [[group]] and [[group.command]] are known")
-        declaration = Declaration(source, [Option(**row) for row in data["option"]], [_group(**row) for row in data.get("group", [])])
+        declaration = Declaration(source, [Option(**_known_keys(Option, row)) for row in data["option"]], [_group(**row) for row in data.get("group", [])])
         for option in declaration.options:
             _check_option(option, declaration)
         for command in declaration.commands:
             _check_command(command, declaration)
-    except (DeclarationError, tomllib.TOMLDecodeError, TypeError) as error:  # TypeError: an unknown or missing key
+    except (DeclarationError, tomllib.TOMLDecodeError, TypeError) as error:  # TypeError: a missing key, or an unknown one of a group
         raise DeclarationError(f"{source}: {error}") from error
     return declaration
 

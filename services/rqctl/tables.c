@@ -195,7 +195,7 @@ const control_task task_table[] = {
           .question = "Load %s? If it is a SQLite file, it replaces the whole database.", .asks = true,
           .takes_database = true, .changes_database = true },
         { .name = "restore", .arguments = "[DATA_DIR]",
-          .help = "restore an automatic backup or a point in time; rqctl help restore has all options",
+          .help = "restore an automatic backup or a point in time, with options as for rqd restore",
           .run = control_restore, .run_all = control_restore, .most = -1, .takes_database = true,
           .no_json = "its only results are files and the exit status" },
         { .name = "snapshot", .arguments = "", .help = "write a checkpoint", .shell = command_snapshot,

@@ -2,6 +2,7 @@
 #include "cluster/load_private.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/checksum.h"
@@ -173,6 +174,12 @@ bool load_fits(load *l) {
 
 /* --- outcomes ---------------------------------------------------------------------------------------------------- */
 
+/* A chunk's unknown outcome doesn't concern a client whose load has failed. Only the cause does. */
+static const char *cause_of(const char *text) {
+        static const char unknown[] = FAILURE_UNKNOWN_TEXT ": ";
+        return strncmp(text, unknown, strlen(unknown)) == 0 ? text + strlen(unknown) : text;
+}
+
 /* Only the last chunk commits: if any other fails, the load as a whole is known to have failed. */
 static void on_failed(load *l, unsigned status, error_code error, const char *text) {
         const bool may_be_logged = error == ERROR_OUTCOME_UNKNOWN || error == ERROR_RESULT_LOST;
@@ -184,7 +191,8 @@ static void on_failed(load *l, unsigned status, error_code error, const char *te
                 load_free(l);
         } else {
                 l->number += may_be_logged; /* the store may then have a load to discard, even after the first chunk */
-                load_break_off(l, status == 504 ? 503 : status, may_be_logged ? ERROR_LOAD_ABORTED : error, text);
+                load_break_off(l, status == 504 ? 503 : status, may_be_logged ? ERROR_LOAD_ABORTED : error,
+                               cause_of(text));
         }
 }
 

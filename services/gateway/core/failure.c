@@ -22,8 +22,7 @@ static const wording read_timed_out = { 504, ERROR_TIMEOUT, 0, "timed out, the r
                      dropped = { 503, ERROR_LEADER_CHANGED, 1,
                                  "leadership changed and the request was dropped, nothing was done, try again", ALONE },
                      committed = { 500, ERROR_RESULT_LOST, 0, "", LOGGED },
-                     unknown = { 504, ERROR_OUTCOME_UNKNOWN, 0,
-                                 "the outcome is unknown: the request may or may not be carried out", LOGGED };
+                     unknown = { 504, ERROR_OUTCOME_UNKNOWN, 0, FAILURE_UNKNOWN_TEXT, LOGGED };
 
 /* Branches last until they are deleted, so this limit has nothing to do with concurrent requests. */
 static bool is_branch_limit(rq_bytes text) {

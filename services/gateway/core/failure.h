@@ -42,6 +42,7 @@ typedef struct failure {
 enum { FAILURE_TEXT_BYTES = 512 };
 
 #define FAILURE_BUSY_TEXT RESOURCE_BUSY_TEXT
+#define FAILURE_UNKNOWN_TEXT "the outcome is unknown: the request may or may not be carried out"
 #define FAILURE_DROPPED_TEXT "the database was dropped, and nothing was done: GET /databases lists the databases"
 
 typedef struct failure_answer {

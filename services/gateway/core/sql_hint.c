@@ -13,9 +13,9 @@ static rq_bytes skip(rq_bytes s, size_t n) { return n == 0 ? s : rq_bytes_of(s.d
 /* Skips blanks, comments and empty statements. */
 static inline rq_bytes skip_nothing(rq_bytes s) {
         size_t at = 0;
-        while (at < s.size && !sql_scan_is_word(s.data[at])) {
+        while (at < s.size && (!sql_scan_is_word(s.data[at]) || s.data[at] >= 0x80 /* a byte order mark */)) {
                 const uint8_t c = s.data[at];
-                const size_t end = c == ';' || sql_scan_is_space(c) ? at + 1 : sql_scan_skip_blanks(s, at);
+                const size_t end = c == ';' || sql_scan_is_space(c) ? at + 1 : sql_scan_skip_space(s, at);
                 if (end == at)
                         break;
                 at = end;
@@ -282,8 +282,7 @@ static bool can_make_temporary(rq_bytes at) {
         if (sql_pragma_read(at, &pragma))
                 return pragma.has_value && sql_word_is(pragma.schema, "temp");
         const rq_bytes verb = take_word(&at);
-        return verb.size == 0 || verb.data[0] >= 0x80 /* a byte order mark */ || is_keyword(verb, "create") ||
-               is_keyword(verb, "analyze");
+        return verb.size == 0 || is_keyword(verb, "create") || is_keyword(verb, "analyze");
 }
 
 bool sql_may_make_temporary(rq_bytes sql) {

@@ -1,6 +1,7 @@
 #include "execute/statement.h"
 
 #include "base/cleanup.h"
+#include "base/sql_pragma.h"
 #include "base/sql_scan.h"
 #include "base/sql_split.h"
 #include "base/utf8.h"
@@ -37,17 +38,25 @@ static void run(session *s, rq_bytes sql) {
         (void) node_sql_run(s, &request);
 }
 
-/* A BEGIN or COMMIT that lacks its semicolon goes to the node, which reports the syntax error. */
-static statement_kind checked_kind(rq_bytes sql) {
-        const statement_kind kind = statement_kind_of(sql);
-        if (kind != STATEMENT_BEGIN && kind != STATEMENT_COMMIT)
-                return kind;
-        const size_t at = sql_scan_skip_word(sql, sql_scan_skip_space(sql, 0));
-        return sql_hides_statement(rq_bytes_of(sql.data + at, sql.size - at)) ? STATEMENT_OTHER : kind;
+/* The shell runs BEGIN, COMMIT and ROLLBACK itself, so no node would see the syntax error. sqlite3 carries out a
+ * pragma before it reports that error. */
+static bool refuse_missing_semicolon(session *s, statement_kind kind, rq_bytes sql) {
+        const size_t start = sql_scan_skip_space(sql, 0), end = sql_scan_skip_word(sql, start);
+        const rq_bytes word = rq_bytes_of(sql.data + start, end - start);
+        const bool is_control = kind == STATEMENT_BEGIN || kind == STATEMENT_COMMIT || kind == STATEMENT_ROLLBACK,
+                   is_bad_pragma = sql_word_is(word, "pragma") && !sql_pragma_read(sql, &(sql_pragma) {0});
+        if (!(is_control || is_bad_pragma) || !sql_hides_statement(rq_bytes_of(sql.data + end, sql.size - end)))
+                return false;
+        transaction_spoil(s);
+        session_error(s, "syntax error: unexpected text after %.*s. Is a semicolon missing?", (int) word.size,
+                      (const char *) word.data);
+        if (is_bad_pragma)
+                session_stop_script(s);
+        return true;
 }
 
 void statement_run(session *s, rq_bytes sql) {
-        const statement_kind kind = checked_kind(sql);
+        const statement_kind kind = statement_kind_of(sql);
         const size_t valid = utf8_valid_prefix(sql);
         if (kind == STATEMENT_EMPTY)
                 return;
@@ -55,6 +64,8 @@ void statement_run(session *s, rq_bytes sql) {
                 return;
         row_group_send(s);
         if (s->stop || s->abandon) /* one of these rows has ended the script */
+                return;
+        if (refuse_missing_semicolon(s, kind, sql))
                 return;
         if (s->explain && kind == STATEMENT_OTHER && valid == sql.size && !transaction_waits_here(s))
                 show_plan(s, sql);

@@ -212,28 +212,29 @@ static bool take_value(char **argv, int *i, const char *option, const char **val
         return true;
 }
 
+static int refuse_usage(const char *problem, const char *word) {
+        (void) fprintf(stderr, "rqd accept-damage: %s%s\n%s", problem, word, RQD_ACCEPT_DAMAGE_USAGE);
+        return RQ_EXIT_CONFIG;
+}
+
 int accept_damage_main(int argc, char **argv) {
         const char *database = DEFAULT_DATABASE_NAME, *data_dir = NULL;
         char path[PATH_MAX];
-        bool is_wrong = false;
         rq_log_open("rqd accept-damage", RQ_LOG_PLAIN, LOG_INFO);
         for (int i = 1; i < argc; i++) {
-                if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
+                if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-help") == 0 || strcmp(argv[i], "-h") == 0)
                         return fputs(RQD_ACCEPT_DAMAGE_USAGE, stdout) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
 #define X(variable, name)                                                                                              \
         if (take_value(argv, &i, "--" name, &(variable)))                                                              \
                 continue;
                 RQD_ACCEPT_DAMAGE_VALUES(X)
 #undef X
-                if (argv[i][0] != '-' && data_dir == NULL)
-                        data_dir = argv[i];
-                else
-                        is_wrong = true;
+                if (argv[i][0] == '-' || data_dir != NULL)
+                        return refuse_usage("unknown option or argument, or one without its value: ", argv[i]);
+                data_dir = argv[i];
         }
-        if (is_wrong || data_dir == NULL) {
-                (void) fputs(RQD_ACCEPT_DAMAGE_USAGE, stderr);
-                return RQ_EXIT_CONFIG;
-        }
+        if (data_dir == NULL)
+                return refuse_usage("the data directory is missing", "");
         RQ_CLEANUP(rq_closep) int store_fd = open_store(data_dir, path), lock_fd = -1;
         const rq_err r = store_fd < 0 ? rq_log_error(rq_err_from_errno(errno), "Cannot open %s", path)
                                       : rq_become_owner(store_fd, path);

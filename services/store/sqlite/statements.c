@@ -306,9 +306,12 @@ static rq_err explain_failure(statements *s, rq_bytes sql, int code, uint64_t me
                 return RQ_ENOMEM;
         if (a->refused && is_denied(s, &a->recorder.seen, ret))
                 return RQ_OK;
+        /* SQLite authorizes a pragma before it reads the next token, which may be a syntax error. */
+        const bool is_malformed = code == SQLITE_ERROR && !is_writer(s) && begins_with(sql, "pragma") &&
+                                  sqlite3_error_offset(s->db) >= 0;
         if (code == SQLITE_NOMEM)
                 fail(s, ret, SQLITE_NOMEM, "statement too complex: preparing it takes too much memory");
-        else if (a->refused)
+        else if (a->refused && !is_malformed)
                 fail(s, ret, a->missing ? SQLITE_ERROR : code, "%s", a->refusal);
         else {
                 const int offset = sqlite3_error_offset(s->db);

@@ -166,9 +166,11 @@ def transactions(t, s):
     t.check(code == 0 and out == "a\n2\n" and "were not run" in err, "ROLLBACK and END: %d %r %r" % (code, out, err))
     code, out, err = s.run("BEGIN;\nINSERT INTO tx VALUES(7);\n")
     t.check(code == 1 and "no COMMIT" in err and s.run("SELECT count(*) AS n FROM tx", "-m", "csv")[1] == "n\n1\n", "without COMMIT nothing is done: %d %r" % (code, err))
-    for text in ("BEGIN\nDELETE FROM tx;\nCOMMIT;\n", "BEGIN;\nCOMMIT\nDELETE FROM tx;\n", "BEGIN;\nCOMMIT\nDELETE FROM tx;\nCOMMIT;\n"):
+    for text in ("BEGIN\nDELETE FROM tx;\nCOMMIT;\n", "BEGIN;\nCOMMIT\nDELETE FROM tx;\n", "BEGIN;\nCOMMIT\nDELETE FROM tx;\nCOMMIT;\n", "BEGIN;\nCOMMIT\n.read x.sql\n",
+                 "BEGIN;\nCOMMIT\nUPDTE tx SET a=2;\n", "BEGIN;\nCOMMIT\nBEGIN;\nROLLBACK;\n", "PRAGMA foreign_keys=OFF\nBEGIN;\nDELETE FROM tx;\nCOMMIT;\n"):
         code, out, err = s.run(text)
-        t.check(code == 1 and ("syntax error" in err or "no COMMIT" in err), "a missing semicolon hides no statement: %r %d %r" % (text, code, err))
+        t.check(code == 1 and "semicolon missing" in err and s.run("SELECT count(*) AS n FROM tx", "-m", "csv")[1] == "n\n1\n",
+                "a missing semicolon hides no statement: %r %d %r" % (text, code, err))
     code, out, err = s.run(b"BEGIN;\nINSERT INTO tx VALUES(8);\nINSERT INTO tx VALUES('\xff');\nCOMMIT;\n")
     t.check(code == 1 and "nothing of it was done" in err and s.run("SELECT count(*) AS n FROM tx", "-m", "csv")[1] == "n\n1\n", "nor with a statement that can't be sent: %r" % err)
     for name, text in (("delete.sql", "DELETE FROM tx;\n"), ("add.sql", "INSERT INTO tx VALUES(3);\n")):

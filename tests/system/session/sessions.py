@@ -378,6 +378,10 @@ def a_missing_semicolon(c):
         said = Stream(node).send(execute(before), execute(text + "\nINSERT INTO t VALUES(1)"), execute("INSERT INTO t VALUES(?)", text), execute("COMMIT"))
         c.check(codes(said)[:3] == [None, "SQLITE_ERROR", None] and (codes(said)[3] is None) == (before != "SELECT 1"), "%s: %s" % (text, said))
     c.check(query(node, "SELECT count(*) FROM t") == [(5,)], "the errors have neither begun nor ended a transaction")
+    said = Stream(node).send(execute("PRAGMA foreign_keys=ON\nBEGIN"), execute("PRAGMA foreign_keys=OFF\nBEGIN"))
+    c.check(str(said).count("syntax error") == 2, "a pragma without its semicolon: %s" % said)
+    said = Stream(node).send(*(execute("\ufeff" + sql) for sql in ("BEGIN", "SAVEPOINT a", "INSERT INTO t VALUES(1)", "RELEASE a", "ROLLBACK")))
+    c.check(codes(said) == [None] * 5 and query(node, "SELECT count(*) FROM t") == [(5,)], "a byte order mark is a blank: %s" % said)
 
 
 if __name__ == "__main__":

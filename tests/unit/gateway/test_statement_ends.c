@@ -86,15 +86,13 @@ static const struct valid { const char *sql; sql_move move; } valid[] = {
         { "ROLLBACK TRANSACTION a TO SAVEPOINT replace", SQL_ROLLBACK_TO },
 };
 
-/* The gateway leaves the effect of a statement with a byte order mark to the store, so only others get one. */
 static void append_statement(rq_rng *rng, const struct valid *v, rq_buf *text) {
         static const char *const blanks[] = { " ", " ", " ", "\n", "\t\r\f", " \v", "/**/", "/*;'*/", "--;\"\n",
                                               " \xef\xbb\xbf" };
-        const size_t count = COUNT(blanks) - (v->move != SQL_STAYS);
-        append(text, blanks[rq_rng_below(rng, count)]);
+        append(text, PICK(rng, blanks));
         for (const char *c = v->sql; *c != '\0'; c++)
-                append(text, *c == ' ' ? blanks[rq_rng_below(rng, count)] : (char[]) { *c, '\0' });
-        append(text, blanks[rq_rng_below(rng, count)]);
+                append(text, *c == ' ' ? PICK(rng, blanks) : (char[]) { *c, '\0' });
+        append(text, PICK(rng, blanks));
         append(text, ";");
 }
 
@@ -141,7 +139,12 @@ static void test_a_missing_semicolon_hides_no_statement(void **state) {
                                 fail_msg("%s", text.data);
                 }
         }
-        assert_int_equal(sql_move_of(rq_bytes_text("BEGIN TRANSACTION COMMIT"), &name), SQL_STAYS);
+        static const char *const malformed[] = { "BEGIN TRANSACTION COMMIT", "COMMIT\nUPDTE t SET a=2", "END\n.dump",
+                                                 "BEGIN TRANSACTION\n.read x", "ROLLBACK\n\\copy t from x",
+                                                 "SAVEPOINT a TRUNCATE TABLE t" };
+        for (size_t i = 0; i < COUNT(malformed); i++)
+                assert_int_equal(sql_move_of(rq_bytes_text(malformed[i]), &name), SQL_STAYS);
+        assert_int_equal(sql_move_of(rq_bytes_text("BEGIN TRAN 'a''b' READ WRITE, NOT DEFERRABLE"), &name), SQL_BEGIN);
         assert_int_equal(sql_move_of(rq_bytes_text("BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY"), &name), SQL_BEGIN);
         assert_int_equal(sql_move_of(rq_bytes_text("COMMIT WORK AND NO CHAIN RELEASE;"), &name), SQL_COMMIT);
 }

@@ -78,6 +78,8 @@ static void test_parts_by_level(void **state) {
                 { "BEGIN TRANSACTION\nINSERT INTO t VALUES(1);", DUMP_STATEMENT, DUMP_BEGIN },
                 { "COMMIT DROP TABLE t;", DUMP_STATEMENT, DUMP_COMMIT },
                 { "PRAGMA foreign_keys=OFF\nDELETE FROM t;", DUMP_STATEMENT, DUMP_SETTING },
+                { "PRAGMA foreign_keys = OFF\nUPDTE t SET a=2;", DUMP_STATEMENT, DUMP_SETTING },
+                { "PRAGMA encoding = UTF-8;", DUMP_SETTING, DUMP_SETTING },
                 { "PRAGMA writable_schema=0x0", DUMP_SCHEMA_WRITTEN, DUMP_SETTING },
                 { "ROLLBACK TRANSACTION t TO a", DUMP_STATEMENT, DUMP_ROLLBACK },
         };
