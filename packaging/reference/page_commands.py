@@ -50,7 +50,7 @@ def dot_commands(build: Build) -> str:
 
 def rqd_commands(build: Build) -> str:
     names = re.findall(r"^  rqd ([\w-]+)  ", build.run("bin/rqd", "--help"), re.M)
-    return blocks(*(blocks(f"### rqd {name}", help_text.to_markdown(build.run("bin/rqd", name, "--help"))) for name in names))
+    return blocks(*(blocks(f"### rqd {name}", help_text.to_markdown(build.run("bin/rqd", name, "--help"))) for name in names if name not in ("help", "version")))
 
 
 def render(build: Build, template: str) -> str:
