@@ -1,5 +1,5 @@
 # Options, warnings, sanitizer presets, and the folders; nothing else.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "As in the packages: -O3 only takes longer to compile")
 set(CMAKE_C_FLAGS_QUICK "-Og -DNDEBUG" CACHE STRING "The build type of ./quickstart: it compiles in two thirds of the time")
 set(RQ_VERSION 0.7.0 CACHE STRING "Version of programs and packages")
@@ -7,7 +7,14 @@ set(RQ_READERS_SINCE 0.7.0 CACHE STRING "Oldest version that reads what this one
 project(rq VERSION ${RQ_VERSION} LANGUAGES C)
 include(GNUInstallDirs)
 
-set(CMAKE_C_STANDARD 17)
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(NOT DEFINED oldest_${CMAKE_C_COMPILER_ID} OR CMAKE_C_COMPILER_VERSION VERSION_LESS oldest_${CMAKE_C_COMPILER_ID})
+  message(FATAL_ERROR "rq needs GCC 16 or Clang 22, or a later version. ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_ID} "
+                      "${CMAKE_C_COMPILER_VERSION}. Name another compiler in CC, and delete ${CMAKE_BINARY_DIR}.")
+endif()
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

@@ -1,6 +1,6 @@
 # cmake -DWHAT=sqlite|musl|llhttp|pcre2|curl [-DINTO=DIR] -P FetchSources.cmake
 # Puts that source into the cache before the build needs it. With INTO, creates DIR with the verified source tree instead.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(${CMAKE_CURRENT_LIST_DIR}/Sources.cmake)
 if(NOT DEFINED ${WHAT}_locations)
   message(FATAL_ERROR "Unknown source \"${WHAT}\". Pass -DWHAT=sqlite, musl, llhttp, pcre2 or curl.")

@@ -1,7 +1,7 @@
 # Run by the build: ARCHIVE from DIR/sqlite3.c by COMPILE, or from KEPT, where the object stays for other build folders.
 # TRAINING: a program's source. What it did with a first object tells the compiler which ways through the source are used.
 # LINK: what that program needs beside; EMULATOR: what runs it where it is for another machine.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(LOCK ${KEPT}.lock TIMEOUT 3600) # two builds at once: the second waits instead of compiling too
 
 function(run)

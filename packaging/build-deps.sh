@@ -33,13 +33,13 @@ for need in "${BUILD_NEEDS[@]}"; do
   BUILD_PACKAGES+=("$need")
 done
 # For ./check.
-TEST_PACKAGES=(curl openssl libcmocka-dev libsqlite3-dev mold sqlite3 zstd xz-utils bzip2 procps iproute2 strace python3-venv)
-LINT_PACKAGES=(shellcheck clang-tidy-14)
+TEST_PACKAGES=(curl openssl libcmocka-dev libsqlite3-dev mold sqlite3 zstd xz-utils bzip2 procps iproute2 strace)
+LINT_PACKAGES=(shellcheck clang-tidy-22)
 COVERAGE_PACKAGES=(gcovr)
 # For the JDBC driver and Checkstyle, unless the machine has another JDK and Maven.
 JAVA_PACKAGES=(default-jdk-headless maven)
 # For ./check --full.
-FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang libclang-rt-14-dev llvm dnsmasq-base)
+FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang-22 libclang-rt-22-dev llvm-22 dnsmasq-base)
 # For machines of their own under a real systemd, and the packages that are tried there.
 FULL_TEST_PACKAGES+=(mmdebstrap systemd-container dpkg-dev lintian rpm rpmlint)
 # For version 0.1, from which upgrades are tried.
@@ -71,6 +71,15 @@ debian_sources() {
     'Origin: Debian' 'Component: main' 'Identifier: Packages' | sort -u)
   [ -n "$sources" ] || { echo "$0: apt has no Debian mirror. Add one to /etc/apt/sources.list." >&2; return 1; }
   echo "$sources"
+}
+
+# Prints the path of the Python that .python-version names.
+find_python() {
+  local version
+  version=$(<"$rq_packaging/../.python-version")
+  "python$version" -c 'import os, sys; print(os.path.realpath(sys.executable))' 2>/dev/null && return
+  echo "$0: needs Python $version, as python$version on the PATH. See docs/internals/building.md." >&2
+  return 1
 }
 
 as_root() {
@@ -270,6 +279,6 @@ reset_coverage() { rm -rf build-coverage/counters && mkdir -m 777 build-coverage
 # Installs a requirements file into a virtual environment (default: .venv). It pins every dependency, so pip needs no network if all are there.
 prepare_venv() {
   local venv=${2:-.venv}
-  [ -x "$venv/bin/pip" ] || python3 -m venv "$venv" || return 1
+  [ -x "$venv/bin/pip" ] || "$(find_python)" -m venv "$venv" || return 1
   "$venv/bin/python" -m pip install -q --disable-pip-version-check --no-compile --no-deps -r "$1"
 }

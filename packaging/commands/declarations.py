@@ -126,7 +126,7 @@ def _check_command(command: Command, declaration: Declaration) -> None:
     _require(set(command.requires) <= own, f"{command.name}: requires an option that it does not take")
 
 
-def _known_keys(kind: type[Option] | type[Command], row: dict[str, Any]) -> dict[str, Any]:
+def _known_keys(kind: type[Option | Command], row: dict[str, Any]) -> dict[str, Any]:
     unknown = set(row) - {key.name for key in fields(kind)}
     _require(not unknown, f"{row.get('name')}: unknown keys {sorted(unknown)}")
     return row

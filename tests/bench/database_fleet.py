@@ -57,7 +57,7 @@ class Fleet:
         own = os.times()
         return float(sum(node.cpu_seconds() for node in self.nodes) + own.children_user + own.children_system)
 
-    def cost_of(self, task: Callable[["Fleet"], object]) -> Cost:
+    def cost_of(self, task: Callable[[Fleet], object]) -> Cost:
         def timed() -> float:
             begin = time.monotonic()
             task(self)

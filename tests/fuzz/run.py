@@ -28,8 +28,8 @@ TARGETS = read_targets()
 
 
 def build(folder, hasty, targets):
-    if shutil.which("clang") is None:
-        sys.exit("clang is needed (packages clang, libclang-rt-dev)")
+    if shutil.which("clang-22") is None:
+        sys.exit("Clang 22 is needed (packages clang-22, libclang-rt-22-dev)")
     subprocess.run(["cmake", "--preset", "fuzz-unoptimized" if hasty else "fuzz", "-B", folder], cwd=ROOT, check=True, stdout=subprocess.DEVNULL)
     done = subprocess.run(["ninja", "-C", folder, *("fuzz_" + target for target in targets)], capture_output=True, text=True, check=False)
     if done.returncode != 0:

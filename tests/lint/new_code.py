@@ -26,7 +26,7 @@ import node_tools
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BASE = "90f0cd721d16dc98c91b212c6ddd6a431eedec0e"  # release 0.3
 LATEST_RELEASE = "a1fbd78ed29a537b2019e08b4f40cd4661258267"  # 0.6
-CLANG_TIDY = "clang-tidy-14"
+CLANG_TIDY = "clang-tidy-22"
 
 
 class Tree(NamedTuple):
@@ -146,7 +146,7 @@ def mypy(tree: Tree, names: list[str]) -> str:
     batches: dict[str, list[str]] = {}
     for name in names:
         batches.setdefault(os.path.dirname(name) if name.endswith(".py") else name, []).append(name)
-    return "".join(complaints([program, "--strict", "--python-version", "3.11", "--follow-imports", "silent",
+    return "".join(complaints([program, "--strict", "--follow-imports", "silent",
                                "--cache-dir", tree.build / "mypy", *batch], tree.root) for batch in batches.values())
 
 

@@ -52,7 +52,7 @@ class Bench:
         return self.cmake("-DWHAT=" + name, "-P", "packaging/FetchSources.cmake", **{"RQ_%s_%s" % (name.upper(), key): str(value) for key, value in settings.items()})
 
     def script(self, text, **settings):
-        (self.work / "script.cmake").write_text("cmake_minimum_required(VERSION 3.25)\ninclude(packaging/Sources.cmake)\n" + text)
+        (self.work / "script.cmake").write_text("cmake_minimum_required(VERSION 4.4)\ninclude(packaging/Sources.cmake)\n" + text)
         return self.cmake("-P", "script.cmake", **settings)
 
     def tree(self, name, where, modified=False):

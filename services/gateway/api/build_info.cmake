@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Writes OUTPUT, a header that names the commit of SOURCE and its time; leaves it alone if it says so already, so
 # that nothing is compiled again. The commit's time, not this build's: the same source makes the same program.
 # SOURCE_DATE_EPOCH and RQ_COMMIT (environment) say it for a source without git, as does the file COMMIT of a source archive.

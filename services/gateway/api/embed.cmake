@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 # Writes OUTPUT, a C source with all FILES of the folder SOURCE (console_files.h). The page names the others with their
 # version, which @VERSION@ stands for in it.
 set(type_html "text/html; charset=utf-8")

@@ -47,7 +47,7 @@ def break_index(nodes: list[Node]) -> None:
         node.wait_ready(LONG)
 
 
-def consistency(c: Case, node: Node) -> "subprocess.CompletedProcess[str]":
+def consistency(c: Case, node: Node) -> subprocess.CompletedProcess[str]:
     return subprocess.run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", node.address(), "consistency"],
                           capture_output=True, text=True, timeout=LONG, check=False)
 
