@@ -25,8 +25,9 @@ link_in(EDIT edit ${RQ_ARCHIVE_TINFO} ${RQ_ARCHIVE_BSD} ${RQ_ARCHIVE_MD})
 
 # RHEL has no libzmq, and an older libstdc++ than Debian's libzmq needs. libgcc_s stays the system's, because its archive
 # needs glibc 2.35.
-string(REGEX MATCH "^[0-9]+" gcc_major ${CMAKE_C_COMPILER_VERSION})
-find_library(RQ_ARCHIVE_STDCXX libstdc++.a PATHS /usr/lib/gcc/${CMAKE_LIBRARY_ARCHITECTURE}/${gcc_major} REQUIRED)
+# It is Debian's libstdc++, against which libzmq was built, whichever compiler builds rq.
+file(GLOB debian_gcc ${CMAKE_SYSROOT}/usr/lib/gcc/${CMAKE_LIBRARY_ARCHITECTURE}/*)
+find_library(RQ_ARCHIVE_STDCXX libstdc++.a PATHS ${debian_gcc} NO_DEFAULT_PATH REQUIRED)
 add_library(rq_zmq_transports STATIC packaging/portable/zmq_transports.c)
 link_in(ZMQ zmq rq_zmq_transports ${RQ_ARCHIVE_SODIUM} ${RQ_ARCHIVE_STDCXX} rq_arc4random)
 if(RQ_ONE_FILE)
