@@ -2,11 +2,9 @@
 # builds. Nothing here is needed to run an installed package.
 
 rq_packaging=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-# What the build needs: a program, header or pkg-config module; its package on Debian and Ubuntu; and on Fedora.
+# What the build needs besides the toolchain: a program, header or pkg-config module; its package on Debian and Ubuntu; and on Fedora.
 BUILD_NEEDS=(
-  "program:cmake        cmake                 cmake"
   "program:ninja        ninja-build           ninja-build"
-  "program:cc           gcc                   gcc"
   "program:make         make                  make"
   "program:patch        patch                 patch"
   "program:gzip         gzip                  gzip"
@@ -36,8 +34,6 @@ done
 TEST_PACKAGES=(curl openssl libcmocka-dev libsqlite3-dev mold sqlite3 zstd xz-utils bzip2 procps iproute2 strace)
 LINT_PACKAGES=(shellcheck clang-tidy-22)
 COVERAGE_PACKAGES=(gcovr)
-# For the JDBC driver and Checkstyle, unless the machine has another JDK and Maven.
-JAVA_PACKAGES=(default-jdk-headless maven)
 # For ./check --full.
 FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang-22 libclang-rt-22-dev llvm-22 dnsmasq-base)
 # For machines of their own under a real systemd, and the packages that are tried there.
@@ -78,9 +74,46 @@ find_python() {
   local version
   version=$(<"$rq_packaging/../.python-version")
   "python$version" -c 'import os, sys; print(os.path.realpath(sys.executable))' 2>/dev/null && return
-  echo "$0: needs Python $version, as python$version on the PATH. See docs/internals/building.md." >&2
+  echo "$0: needs Python $version, as python$version on the PATH. See docs/internals/building.md#toolchain." >&2
   return 1
 }
+
+# require_version NAME OLDEST PROGRAM VERSION: VERSION is that of PROGRAM, or empty if it doesn't run.
+require_version() {
+  [ -n "$4" ] && printf '%s\n' "$2" "$4" | sort -CV && return
+  local found="is version $4"
+  [ -n "$4" ] || found="was not found, or does not run"
+  echo "rq needs $1 $2 or later, but $3 $found." >&2
+  return 1
+}
+
+# Checks the compiler and CMake. Neither is installed for the user: most distributions' defaults are too old.
+require_toolchain() {
+  local cc=${CC:-cc} clang gcc status=0
+  read -r clang gcc < <($cc -E -P -x c - <<<'__clang_major__ __GNUC__' 2>/dev/null | grep .) || true
+  if [[ $clang == [0-9]* ]]; then
+    require_version Clang 22 "$cc" "$clang"
+  else
+    require_version GCC 16 "$cc" "${gcc//[^0-9]/}"
+  fi || { status=1; echo "  Set CC to GCC 16 or Clang 22. On Debian: sudo apt install clang-22 && export CC=clang-22" >&2; }
+  require_version CMake 4.4 cmake "$(cmake --version 2>/dev/null | sed -n 's/^cmake version //p')" ||
+    { status=1; echo "  Put a newer CMake on the PATH. conda-forge has it." >&2; }
+  [ $status -eq 0 ] || echo "See docs/internals/building.md#toolchain for the commands." >&2
+  return $status
+}
+
+# For the JDBC driver and Checkstyle. Maven prefers the JDK in JAVA_HOME to the one on the PATH, so both are checked.
+require_java() {
+  local javac status=0
+  for javac in javac ${JAVA_HOME:+"$JAVA_HOME/bin/javac"}; do
+    require_version JDK 25 "$javac" "$("$javac" -version 2>&1 | sed -n 's/^javac //p')" || status=1
+  done
+  require_version Maven 3.10 mvn "$(mvn --batch-mode --version 2>/dev/null | sed -n 's/.*Apache Maven \([0-9.]*\).*/\1/p')" || status=1
+  [ $status -eq 0 ] || echo "See docs/internals/building.md#toolchain for how to install them." >&2
+  return $status
+}
+
+install_java() { require_java; } # its name in tests/suites.toml
 
 as_root() {
   if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
@@ -103,13 +136,6 @@ install_packages() {
   fi
   echo "Installing: ${missing[*]}"
   update_package_lists && apt_without_services install "${missing[@]}"
-}
-
-# Keeps the machine's own JDK and Maven, if the JDK has version 17 or later.
-install_java() {
-  local version
-  version=$(javac -version 2>/dev/null | sed -n 's/^javac \([0-9]*\).*/\1/p')
-  if [ "${version:-0}" -lt 17 ] || ! command -v mvn >/dev/null; then install_packages "${JAVA_PACKAGES[@]}"; fi
 }
 
 update_package_lists() {
@@ -147,7 +173,6 @@ missing_build_needs() {
     read -r need _ <<<"$row"
     name=${need#*:}
     case $need in
-    program:cc) command -v "${cc%% *}" ;;
     program:*) command -v "$name" ;;
     header:*) $cc -E -include "$name" -x c /dev/null ;;
     module:*) pkg-config --exists "$name" ;;
@@ -184,11 +209,12 @@ list_missing_build_needs() {
 # Installs what the build needs with apt or dnf, and elsewhere lists what is missing.
 install_build_packages() {
   local what
+  require_toolchain || return 1
   if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
     if command -v dnf >/dev/null; then install_with_dnf; else list_missing_build_needs; fi
     return
   fi
-  install_packages cmake gcc libc6-dev make || return 1
+  install_packages libc6-dev make || return 1
   for what in sqlite musl llhttp pcre2; do # third-party source is fetched while the other packages are installed
     cmake -DWHAT=$what -P "$rq_packaging/FetchSources.cmake" >/dev/null 2>&1 & # the build tries again, and reports a failure
   done

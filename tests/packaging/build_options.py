@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""The build honors CFLAGS and RQ_WERROR, and ./quickstart's steps install or list what is missing. Configures, but compiles nothing."""
+"""The build honors CFLAGS and RQ_WERROR, and ./quickstart's steps reject an old toolchain and install or list what is missing.
+
+Configures, but compiles nothing.
+"""
 
 import json
 import os
@@ -18,7 +21,7 @@ BASH = shutil.which("bash")
 
 
 def shell(script, cwd, **settings):
-    env = {name: value for name, value in os.environ.items() if name not in ("CC", "CFLAGS")} | settings
+    env = {name: value for name, value in os.environ.items() if name not in ("CFLAGS", "JAVA_HOME")} | settings
     done = subprocess.run([BASH, "-c", "set -euo pipefail; . %s/packaging/build-deps.sh; %s" % (ROOT, script)], cwd=cwd, env=env, capture_output=True, text=True, check=False)
     return done.returncode, done.stdout + done.stderr
 
@@ -57,33 +60,94 @@ def compiler_flags(work, tally):
     tally.check(code != 0 and "-ffast-math changes floating-point results" in text, "-ffast-math is accepted: " + text[-500:])
 
 
+class StandIns:
+    """A system whose PATH has only stand-ins, at first for a suitable toolchain."""
+
+    def __init__(self, work):
+        self.work = work
+        for name in ("dirname", "grep", "sed", "sort"):
+            (work / name).symlink_to(shutil.which(name))
+        self.program("cc", "echo __clang_major__ 16")
+        self.program("cmake", '[ "$1" != --version ] || echo cmake version 4.4.0')
+        self.program("javac", "echo javac 25")
+        self.program("mvn", "echo 'Apache Maven 3.10.0 (4234abdc)'")
+
+    def program(self, name, script=""):
+        (self.work / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.work / name).write_text("#!/bin/sh\n" + script + "\n")
+        (self.work / name).chmod(0o755)
+
+    def shell(self, script, **settings):
+        return shell(script, self.work, **{"PATH": str(self.work), "CC": ""} | settings)
+
+
+def toolchain(work, tally):
+    """On a Debian without any package. Each case replaces one program, or removes it."""
+    cases = (
+        ("cc", "echo __clang_major__ 12", "rq needs GCC 16 or later, but cc is version 12."),
+        ("cc", "echo; echo 21 4", "rq needs Clang 22 or later, but cc is version 21."),
+        ("cc", None, "rq needs GCC 16 or later, but cc was not found"),
+        ("cc", "echo 22 4", None),
+        ("cmake", "echo cmake version 3.25.1", "rq needs CMake 4.4 or later, but cmake is version 3.25.1."),
+        ("cmake", None, "rq needs CMake 4.4 or later, but cmake was not found"),
+        ("cmake", "echo cmake version 4.10.0", None),
+        ("javac", "echo javac 17.0.15", "rq needs JDK 25 or later, but javac is version 17.0.15."),
+        ("javac", None, "rq needs JDK 25 or later, but javac was not found"),
+        ("mvn", r"printf '\033[1mApache Maven 3.8.7\033[m\n'", "rq needs Maven 3.10 or later, but mvn is version 3.8.7."),
+        ("mvn", None, "rq needs Maven 3.10 or later, but mvn was not found"),
+    )
+    install = 'install_packages() { echo "apt-get install $*"; }; require_java; install_build_packages'
+    system = StandIns(work)
+    system.program("apt-get")
+    system.program("dpkg-query")
+    for name, script, message in cases:
+        (work / name).rename(work / "kept")
+        if script:
+            system.program(name, script)
+        code, text = system.shell(install)
+        if message:
+            tally.check(code != 0 and message in text and "docs/internals/building.md#toolchain" in text and "apt-get" not in text, f"{name}, {script}: {text}")
+        else:
+            tally.check(code == 0 and "libzmq3-dev" in text and not re.search("cmake|gcc|jdk|maven", text), f"{name}, {script}: {text}")
+        (work / "kept").replace(work / name)
+
+    system.program("old/bin/javac", "echo javac 17.0.15")
+    code, text = system.shell(install, JAVA_HOME=str(work / "old"))
+    tally.check(code != 0 and "old/bin/javac is version 17.0.15" in text, "JAVA_HOME: " + text)
+    system.program("cc", "echo __clang_major__ 12")
+    system.program("cmake", "echo cmake version 3.25.1")
+    system.program("clang-22", "echo 22 4")
+    code, text = system.shell(install)
+    tally.check("needs GCC" in text and "needs CMake" in text, "both problems are reported at once: " + text)
+    code, text = system.shell(install, CC="clang-22 -pipe")
+    tally.check("needs GCC" not in text and "needs Clang" not in text, "CC: " + text)
+    tally.check(shell("require_toolchain", work) == (0, ""), "this machine builds rq, but its toolchain is rejected")
+    tally.check("\n### Toolchain\n" in (ROOT / "docs/internals/building.md").read_text(), "the messages name a section that doesn't exist")
+
+
 def systems_without_apt(work, tally):
-    """PATH holds only stand-ins. Everything is installed except ninja and libzmq."""
-    def program(name, script=""):
-        (work / name).write_text("#!/bin/sh\n" + script + "\n")
-        (work / name).chmod(0o755)
+    """Everything is installed except ninja and libzmq."""
+    system = StandIns(work)
+    for name in ("make", "patch", "gzip", "protoc-c"):
+        system.program(name)
+    system.program("pkg-config", '[ "$2" != libzmq ]')
+    system.program("id", "echo 1000")
 
-    (work / "dirname").symlink_to(shutil.which("dirname"))
-    for name in ("cmake", "cc", "make", "patch", "gzip", "protoc-c"):
-        program(name)
-    program("pkg-config", '[ "$2" != libzmq ]')
-    program("id", "echo 1000")
-
-    code, text = shell("install_build_packages", work, PATH=str(work))
+    code, text = system.shell("install_build_packages")
     tally.check(code != 0 and text.splitlines()[1:] == ["  program ninja (Debian: ninja-build, Fedora: ninja-build)",
                                                         "  pkg-config module libzmq (Debian: libzmq3-dev, Fedora: zeromq-devel)"], "the list: " + text)
-    program("dnf", 'echo "dnf $*"')
-    code, text = shell("install_build_packages", work, PATH=str(work))
+    system.program("dnf", 'echo "dnf $*"')
+    code, text = system.shell("install_build_packages")
     tally.check(code != 0 and "root or sudo: ninja-build zeromq-devel\n" in text, "dnf without root: " + text)
-    program("id", "echo 0")
-    code, text = shell("install_build_packages", work, PATH=str(work))
+    system.program("id", "echo 0")
+    code, text = system.shell("install_build_packages")
     tally.check(code == 0 and "dnf install -y -q ninja-build zeromq-devel\n" in text, "dnf: " + text)
     tally.check(shell("missing_build_needs", work) == (0, ""), "this machine builds rq, but something counts as missing")
 
 
 def main():
     tally = Tally()
-    for test in (compiler_flags, systems_without_apt):
+    for test in (compiler_flags, toolchain, systems_without_apt):
         print(test.__name__, flush=True)
         with tempfile.TemporaryDirectory(prefix="rq-options-") as work:
             test(pathlib.Path(work), tally)
