@@ -8,6 +8,7 @@
   <name>rq JDBC driver</name>
 
   <properties>
+    <!-- Database tools load the driver into the Java that they bundle, which may be as old as 11. -->
     <maven.compiler.release>11</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2020-01-01T00:00:00Z</project.build.outputTimestamp>
@@ -15,7 +16,7 @@
   </properties>
 
   <dependencies>
-    <!-- Optional, because the jar has its own copy, under another package name. -->
+    <!-- Optional, because the jar has its own copy, under another package name. Jackson 3 needs Java 17. -->
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
@@ -33,6 +34,27 @@
       </resource>
     </resources>
     <plugins>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>3.7.0</version>
+        <executions>
+          <execution>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireJavaVersion>
+                  <version>25</version>
+                </requireJavaVersion>
+                <requireMavenVersion>
+                  <version>3.10</version>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
         <version>3.5.0</version>
@@ -110,11 +132,11 @@
   </build>
 
   <profiles>
-    <!-- CI and releases use JDK 17. A newer JDK may add warnings, which must not break a user's build. -->
+    <!-- CI and releases use JDK 25. A newer JDK may add warnings, which must not break a user's build. -->
     <profile>
       <id>warnings-are-errors</id>
       <activation>
-        <jdk>17</jdk>
+        <jdk>25</jdk>
       </activation>
       <properties>
         <maven.compiler.failOnWarning>true</maven.compiler.failOnWarning>

@@ -9,11 +9,10 @@
   <packaging>pom</packaging>
 
   <dependencies>
-    <!-- The last version that runs on Java 17. -->
     <dependency>
       <groupId>com.puppycrawl.tools</groupId>
       <artifactId>checkstyle</artifactId>
-      <version>12.3.1</version>
+      <version>14.4.0</version>
     </dependency>
   </dependencies>
 

@@ -12,7 +12,7 @@ import rqproxy
 from cluster_nodes import led
 from conda_programs import find_program
 from http_api.http_tls import make_certificates
-from jdbc.programs import junit
+from jdbc.programs import OLDEST_JAVA, junit
 
 
 def ready(c, *flags):
@@ -38,7 +38,7 @@ def oldest_java(c):
     node = ready(c, "-transaction-turn-timeout", "2s")
     for name in ("BasicsTest", "LossesTest#lostCommitIsResolved", "LossesTest#lostResponseOfAWriteIsUnknownAndOfAReadIsRepeated",
                  "TimeoutsTest#cancelEndsAQueryAndItsTransaction"):
-        junit(c, name, node, "jdk.httpclient.enableAllMethodRetry=true", launcher=launcher)
+        junit(c, name, node, "jdk.httpclient.enableAllMethodRetry=true", launcher=launcher, target=OLDEST_JAVA)
 
 
 def timeouts_and_cancellation(c):

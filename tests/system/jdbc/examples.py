@@ -15,7 +15,7 @@ from jdbc import programs, recipes
 from jdbc.recipes import code
 
 DBEAVER = "<dependency><groupId>com.dbeaver.jdbc</groupId><artifactId>com.dbeaver.jdbc.driver.libsql</artifactId><version>1.0.6</version></dependency>"
-JOOQ = "<dependency><groupId>org.jooq</groupId><artifactId>jooq</artifactId><version>3.19.40</version></dependency>"
+JOOQ = "<dependency><groupId>org.jooq</groupId><artifactId>jooq</artifactId><version>3.21.10</version></dependency>"
 LEGACY_CLIENT = os.path.join(cases.ROOT, "tests/clients/connection/LegacyApi.java")
 
 

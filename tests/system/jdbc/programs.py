@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds the JDBC driver and its JUnit classes (tests/clients/jdbc), and runs a class against real nodes.
 
-As a program it only builds. That is the one step that needs the network.
+As a program it only builds. That step needs the network, as does the first test on Java 11.
 """
 
 import fcntl
@@ -13,6 +13,7 @@ import shutil
 import subprocess
 import sys
 import threading
+from typing import NamedTuple
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -22,10 +23,22 @@ from client_libraries.clients import run
 PROJECT = os.path.join(cases.ROOT, "packaging/jdbc")
 TESTS = os.path.join(cases.ROOT, "tests/clients/jdbc")
 BUILD = os.path.join(cases.ROOT, "build-jdbc")
-LIBRARIES = ("org.junit.platform:junit-platform-console-standalone:1.14.5", "org.xerial:sqlite-jdbc:3.54.1.0")
+JUNIT = "org.junit.platform:junit-platform-console-standalone:"
 # These JVMs run for seconds, so optimizing costs more than it saves.
 JVM_OPTIONS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 RUN_SECONDS = 900
+
+
+class Target(NamedTuple):
+    """A Java release, with the libraries and test classes that run on it."""
+    release: int
+    libraries: tuple[str, ...]
+    classes: tuple[str, ...]
+
+
+CURRENT_JAVA = Target(25, (JUNIT + "6.1.3", "org.xerial:sqlite-jdbc:3.54.1.0"), ("*",))
+# The oldest Java that the driver supports. JUnit 6 needs Java 17.
+OLDEST_JAVA = Target(11, (JUNIT + "1.14.5",), ("BasicsTest", "Database", "ItemsFixture", "LossesTest", "Relay", "TimeoutsTest"))
 
 
 def files(pattern):
@@ -58,24 +71,25 @@ def jar():
     return max(files(BUILD + "/rq-jdbc-*.jar"), key=os.path.getmtime)
 
 
-def class_path():
-    """The driver, JUnit, sqlite-jdbc and the compiled tests."""
-    libraries = [os.path.join(BUILD, "libraries", "-".join(name.split(":")[1:]) + ".jar") for name in LIBRARIES]
-    classes, sources = os.path.join(BUILD, "junit-classes"), files(TESTS + "/*.java")
+def class_path(target=CURRENT_JAVA):
+    """The driver, the target's libraries and the compiled tests."""
+    libraries = [os.path.join(BUILD, "libraries", "-".join(name.split(":")[1:]) + ".jar") for name in target.libraries]
+    classes = os.path.join(BUILD, "junit-classes-%d" % target.release)
+    sources = [path for name in target.classes for path in files("%s/%s.java" % (TESTS, name))]
     path = os.pathsep.join([jar(), *libraries, classes])
 
     def compile_tests():
-        for name, library in zip(LIBRARIES, libraries, strict=True):
+        for name, library in zip(target.libraries, libraries, strict=True):
             if not os.path.exists(library):
                 maven("org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy", "-Dartifact=" + name,
                       "-DoutputDirectory=" + os.path.dirname(library))
         shutil.rmtree(classes, ignore_errors=True)
-        run(["javac", *("-J" + option for option in JVM_OPTIONS), "--release", "11", "-encoding", "UTF-8", "-proc:none", "-cp", path, "-d", classes, *sources], BUILD)
-    build_if_changed("tests", sources, compile_tests)
+        run(["javac", *("-J" + option for option in JVM_OPTIONS), "--release", str(target.release), "-proc:none", "-cp", path, "-d", classes, *sources], BUILD)
+    build_if_changed("tests-%d" % target.release, sources, compile_tests)
     return path
 
 
-def junit(c, class_name, node, *properties, url=None, actions=None, launcher="java"):
+def junit(c, class_name, node, *properties, url=None, actions=None, launcher="java", target=CURRENT_JAVA):
     """Runs a class, or with Class#method one test, as the owner of the node's database. properties: "name=value", for the JVM.
 
     A test calls Database.request(NAME) to have one of the actions done. Its indented lines of output are shown.
@@ -84,7 +98,7 @@ def junit(c, class_name, node, *properties, url=None, actions=None, launcher="ja
                 "rq.token": guide_form.token(node), "rq.root": cases.ROOT,
                 "rq.seed": getattr(c.args, "seed", 1), "rq.rounds": getattr(c.args, "rounds", 1)}
     command = [launcher, "-ea", *JVM_OPTIONS, *("-D%s=%s" % item for item in settings.items()), *("-D" + text for text in properties),
-               "-cp", class_path(), "org.junit.platform.console.ConsoleLauncher", "execute", "--disable-banner", "--disable-ansi-colors",
+               "-cp", class_path(target), "org.junit.platform.console.ConsoleLauncher", "execute", "--disable-banner", "--disable-ansi-colors",
                "--details=summary", "--fail-if-no-tests", "--include-engine=junit-jupiter",
                "--select-method" if "#" in class_name else "--select-class", "rq.jdbc.test." + class_name]
     output = []

@@ -66,7 +66,7 @@ def compiled(folder: str, class_path: str, examples: Sequence[str], files: Seque
 
 def missing(_test: object) -> str | None:
     try:
-        at_least(["javac", "--version"], (17, 0))
+        at_least(["javac", "--version"], (25, 0))
         tool("mvn")
     except Skip as e:
         return str(e)
