@@ -10,7 +10,7 @@ import subprocess
 
 HERE = pathlib.Path(__file__).resolve().parent
 FILES = ("package.json", "package-lock.json", "eslint.config.mjs")
-OLDEST_NODE = (18, 18)  # required by ESLint
+OLDEST_NODE = (26, 0)
 
 
 def missing() -> str | None:

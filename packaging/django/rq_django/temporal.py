@@ -13,7 +13,7 @@ from datetime import date, datetime, timedelta, tzinfo, UTC
 from typing import Any
 
 from django.db import OperationalError
-from django.db.backends.utils import split_tzname_delta  # type: ignore[attr-defined]
+from django.db.backends.utils import split_tzname_delta
 
 Sql = tuple[str, Sequence[Any]]  # text with %s placeholders, and its parameters
 

@@ -3,6 +3,7 @@
 node and against three of which one is down. A language whose tools aren't installed is skipped, and
 said so. Packages come from their registries, and are kept in --work for the next time."""
 
+import functools
 import os
 import re
 import shutil
@@ -16,6 +17,7 @@ import guide_form
 import named_form
 import rqproxy
 from cluster_nodes import led
+from conda_programs import find_program
 from rqnode import NodeError
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -49,6 +51,51 @@ def at_least(command, wanted):
         raise Skip("%s is %d.%d, %d.%d is wanted" % (command[0], *have, *wanted))
 
 
+def needs_node():
+    at_least(["node", "--version"], (26, 0))
+    tool("npm")
+
+
+def needs_go():
+    at_least(["go", "version"], (1, 27))
+
+
+def needs_rust():
+    at_least(["cargo", "--version"], (1, 100))
+    tool("rustc")
+
+
+def why_skipped(needs):
+    """Calls one of the needs_*() functions. Returns the reason for a skip, or None."""
+    try:
+        needs()
+    except Skip as e:
+        return str(e)
+    return None
+
+
+@functools.cache
+def older_python(release):
+    """The interpreter of a release such as "3.14": from the PATH if it has pip and venv, otherwise from conda-forge. Raises Skip without one."""
+    name, setting = "python" + release, "RQ_TEST_PYTHON_" + release.replace(".", "_")
+    if setting not in os.environ and shutil.which(name):
+        probe = subprocess.run([name, "-c", "import ensurepip, pip, sys; print(sys.executable)"], capture_output=True, text=True, timeout=60, check=False)
+        if probe.returncode == 0:
+            return probe.stdout.strip()
+    path, why = find_program(name, "python=%s pip" % release, setting, name)
+    if path is None:
+        raise Skip(why)
+    return path
+
+
+def virtual_environment(folder, base=sys.executable):
+    """Returns the interpreter of folder/venv. Replaces an environment that another interpreter created."""
+    interpreter = os.path.join(folder, "venv/bin/python")
+    if os.path.realpath(interpreter) != os.path.realpath(base):
+        run([base, "-m", "venv", "--clear", "venv"], folder)
+    return interpreter
+
+
 def run(command, folder):
     done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, timeout=BUILD_SECONDS, check=False)
@@ -59,30 +106,26 @@ def run(command, folder):
 # Each makes a folder with a copy of its sources ready, and returns the command.
 
 def go(folder):
-    at_least(["go", "version"], (1, 19))
+    needs_go()
     run(["go", "build", "-o", "scenario", "."], folder)
     return [os.path.join(folder, "scenario")]
 
 
 def python(folder):
-    interpreter = os.path.join(folder, "venv/bin/python")
-    if not os.path.exists(interpreter):
-        run([sys.executable, "-m", "venv", "venv"], folder)
+    interpreter = virtual_environment(folder)
     run([interpreter, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r", "requirements.txt"], folder)
     return [interpreter, os.path.join(folder, "scenario.py")]
 
 
 def javascript(folder):
-    at_least(["node", "--version"], (14, 0))
-    tool("npm")
+    needs_node()
     if not os.path.isdir(os.path.join(folder, "node_modules/rqlite-js")):
         run(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], folder)
     return ["node", os.path.join(folder, "scenario.js")]
 
 
 def rust(folder):
-    tool("rustc")
-    at_least(["cargo", "--version"], (1, 83))
+    needs_rust()
     run(["cargo", "build", "--quiet"], folder)
     return [os.path.join(folder, "target/debug/clients-rust")]
 

@@ -22,15 +22,15 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import guide_form
 import rqproxy
-from client_libraries.clients import run
+from client_libraries.clients import older_python, run, why_skipped
 from client_libraries.connections import PROGRAMS, Program
 from client_libraries.languages import Balancer
 from cluster_nodes import Cluster, execute, led, processes, query, signal_all, wait_for
-from conda_programs import find_program
 from http_api.http_tls import make_certificates
 from rqnode import NodeError
 
-CURRENT = "6.1.4"    # the long-term release is pinned in tests/requirements.txt
+# The oldest combination that the backend supports. The latest Django is pinned in tests/requirements.txt.
+OLDEST_DJANGO, OLDEST_PYTHON = "5.2.20", "3.11"
 PACKAGE = os.path.join(cases.ROOT, "packaging/django")
 SOURCES = os.path.join(cases.ROOT, "tests/clients/django")
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "rq"
@@ -66,7 +66,7 @@ def pip(c, *arguments):
 
 def installs_from_a_path(c):
     """The other tests use this installation."""
-    django = ["Django==" + CURRENT, "asgiref==3.14.0", "sqlparse==0.6.1", "tzdata==2026.6"] if c.args.current else ["--no-deps"]
+    django = ["Django==" + OLDEST_DJANGO, "asgiref==3.14.1", "sqlparse==0.6.1", "tzdata==2026.6"] if c.args.oldest else ["--no-deps"]
     pip(c, "install", "--upgrade", "--target", c.args.work, PACKAGE, *django)
     c.check(os.path.exists(c.args.work + "/rq_django/py.typed"), "the package is marked as typed")
 
@@ -200,7 +200,6 @@ def django_tests(c):
         with tempfile.TemporaryDirectory(dir=CACHE) as top:
             pip(c, "download", "--no-deps", "--no-binary", "Django", "--dest", top, "Django==" + c.args.django)
             with tarfile.open(glob.glob(top + "/*.tar.gz")[0]) as archive:
-                archive.extraction_filter = getattr(tarfile, "data_filter", None)
                 archive.extractall(top, (member for member in archive if member.name.split("/")[1:2] == ["tests"]))
             os.rename(os.path.join(top, source.name), source)
     return source / "tests"
@@ -262,10 +261,11 @@ def main():
     parser.add_argument("--work", default=os.path.join(cases.ROOT, "build/rq_django"), help="where the package is installed")
     parser.add_argument("--long", action="store_true", help="all of Django's migrations, admin and transaction tests, those of dates and expressions, and more setups")
     parser.add_argument("--label", action="append", help="run these of Django's tests instead")
-    parser.add_argument("--current", action="store_true", help="use Django %s, which needs a newer Python than Debian 12 has" % CURRENT)
+    parser.add_argument("--oldest", action="store_true", help="use Django %s on Python %s, the oldest supported versions" % (OLDEST_DJANGO, OLDEST_PYTHON))
     args = parser.parse_args(["--guide", *sys.argv[1:]])    # the backend's own tests need credentials
-    args.django = CURRENT if args.current else importlib.metadata.version("Django")
-    args.python, missing = find_program("python3.13", "python=3.13", "RQ_TEST_NEW_PYTHON", "python3.13") if args.current else (sys.executable, None)
+    args.django = OLDEST_DJANGO if args.oldest else importlib.metadata.version("Django")
+    missing = why_skipped(lambda: older_python(OLDEST_PYTHON)) if args.oldest else None
+    args.python = older_python(OLDEST_PYTHON) if args.oldest and not missing else sys.executable
     args.work = os.path.abspath(os.path.join(args.work, args.django))
     os.environ["PYTHONPATH"] = args.work + os.pathsep + SOURCES
     args.label = args.label or (LONG if args.long else SHORT)
