@@ -36,6 +36,8 @@ set(RQ_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize= (address,undefin
 include(packaging/UserFlags.cmake)
 add_compile_options(-Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes $<$<BOOL:${RQ_WERROR}>:-Werror>
                     -fstack-protector-strong -fno-strict-aliasing -fno-common)
+# Without this, GCC's {0} clears only the first member of a union. Clang clears all of it.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 add_compile_definitions(_GNU_SOURCE RQ_VERSION="${PROJECT_VERSION}")
 if(CMAKE_BUILD_TYPE MATCHES "^(Quick|Release|RelWithDebInfo)$")
   add_compile_definitions(${fortify})

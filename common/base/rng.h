@@ -19,7 +19,7 @@ void rq_random_bytes(void *data, size_t size);
 enum { RQ_UUID_BYTES = 16, RQ_UUID_TEXT_BYTES = 37 };
 
 /* A random 128-bit identity: incarnations, disk, cluster, stream, segment. */
-typedef struct rq_uuid { uint8_t bytes[RQ_UUID_BYTES]; } rq_uuid;
+typedef struct rq_uuid { [[gnu::nonstring]] uint8_t bytes[RQ_UUID_BYTES]; } rq_uuid;
 
 rq_uuid rq_uuid_random(void);
 int rq_uuid_equal(const rq_uuid *a, const rq_uuid *b); /* 1 if equal */

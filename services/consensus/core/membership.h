@@ -44,7 +44,7 @@ typedef struct member {
 
 typedef struct membership_key {
         enum { MEMBERSHIP_KEY_NONE, MEMBERSHIP_KEY_SECRET, MEMBERSHIP_KEY_DIGEST } kind;
-        uint8_t bytes[MEMBERSHIP_KEY_BYTES];
+        [[gnu::nonstring]] uint8_t bytes[MEMBERSHIP_KEY_BYTES];
 } membership_key;
 
 typedef struct membership {

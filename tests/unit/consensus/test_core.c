@@ -117,8 +117,7 @@ static void test_entries_are_bounded_but_keep_what_is_not_durable(void **state) 
         }
         assert_true(entries_last(e) - entries_first(e) <= ENTRIES_COUNT_MAX / 2);
         rq_err r = RQ_OK;
-        uint32_t staged = 0;
-        for (; r >= 0; staged++)
+        while (r >= 0)
                 r = entries_stage(e, rq_bytes_text("x"));
         assert_int_equal(r, RQ_EFULL);
         entries_unstage(e);

@@ -483,7 +483,8 @@ static void test_golden_piece(void **state) {
         assert_int_equal(pwrite(fds[1], wal, sizeof wal, 0), sizeof wal);
         piece_source from = { .files = { &files_io_kernel, fds[0], fds[1], PAGE, NULL, NULL, NULL },
                               .commits = commits, .bytes_max = sizeof made };
-        piece_head head = { .disk_id = { { 1, 2, 3 } }, .generation = 5, .previous = 4, .salts = "saltsalt",
+        piece_head head = { .disk_id = { { 1, 2, 3 } }, .generation = 5, .previous = 4,
+                            .salts = { 's', 'a', 'l', 't', 's', 'a', 'l', 't' },
                             .page_size = PAGE, .commit_count = 2, .first = commits[0],
                             .last = { 10, 10000000, 10, 3, 2 } };
         assert_int_equal(page_sums_create(&files_io_kernel, p->folder_fd, "golden", 3, &from.files.sums), RQ_OK);
