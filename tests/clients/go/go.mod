@@ -1,5 +1,5 @@
 module rq/tests/clients/go
 
-go 1.19
+go 1.27
 
 require github.com/rqlite/gorqlite v0.0.0-20261020015727-7224ce2bd419

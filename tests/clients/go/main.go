@@ -13,7 +13,7 @@ import (
 
 var passed, failed int
 
-func check(ok bool, format string, args ...interface{}) {
+func check(ok bool, format string, args ...any) {
 	if ok {
 		passed++
 		return
@@ -57,7 +57,7 @@ func run(address string, nodes int) {
 	good(err, "create")
 	written, err := conn.WriteOneParameterized(gorqlite.ParameterizedStatement{
 		Query:     "INSERT INTO go_items(name, price, made, paid) VALUES(?, ?, ?, ?)",
-		Arguments: []interface{}{"a <b> é", 2.5, "2024-01-02 03:04:05", true},
+		Arguments: []any{"a <b> é", 2.5, "2024-01-02 03:04:05", true},
 	})
 	good(err, "insert")
 	check(written.LastInsertID == 1 && written.RowsAffected == 1, "insert: id %d, rows %d", written.LastInsertID, written.RowsAffected)
@@ -92,7 +92,7 @@ func run(address string, nodes int) {
 	check(found, "what was queued isn't there")
 
 	results, err := conn.RequestParameterized([]gorqlite.ParameterizedStatement{
-		{Query: "INSERT INTO go_items(name) VALUES(?)", Arguments: []interface{}{"c"}},
+		{Query: "INSERT INTO go_items(name) VALUES(?)", Arguments: []any{"c"}},
 		{Query: "SELECT count(*) FROM go_items"},
 	})
 	good(err, "request")

@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"log"
-	"math/rand"
+	"math/rand/v2"
 	"os"
 	"strconv"
 	"strings"
@@ -66,7 +66,7 @@ func main() {
 	until, at := time.Now().Add(time.Duration(seconds*float64(time.Second))), 0
 	for number := 1; time.Now().Before(until); number++ {
 		name := fmt.Sprintf("%d-%d", os.Getpid(), number)
-		err := buy(db, name, fmt.Sprintf("thing %d", rand.Intn(5)), 1+rand.Intn(3))
+		err := buy(db, name, fmt.Sprintf("thing %d", rand.IntN(5)), 1+rand.IntN(3))
 		if err == nil {
 			fmt.Println(name)
 			continue

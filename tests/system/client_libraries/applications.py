@@ -24,7 +24,7 @@ import cases
 import cluster_net
 import guide_form
 import rqproxy
-from client_libraries.clients import Skip, at_least, run, tool
+from client_libraries.clients import needs_node, run, why_skipped
 from client_libraries.content import content
 from cluster_nodes import Cluster, ask, led, processes, signal_all, wait_for, wait_links
 from rqnode import NodeError
@@ -274,12 +274,7 @@ def fails_without_the_proxy(c):
 
 
 def missing():
-    try:
-        at_least(["node", "--version"], (20, 19))
-        tool("npm")
-    except Skip as e:
-        return str(e)
-    return None
+    return why_skipped(needs_node)
 
 
 def main():

@@ -3,6 +3,7 @@
 node and against three of which one is down. A language whose tools aren't installed is skipped, and
 said so. Packages come from their registries, and are kept in --work for the next time."""
 
+import filecmp
 import functools
 import os
 import re
@@ -119,8 +120,10 @@ def python(folder):
 
 def javascript(folder):
     needs_node()
-    if not os.path.isdir(os.path.join(folder, "node_modules/rqlite-js")):
+    lock, installed = os.path.join(folder, "package-lock.json"), os.path.join(folder, "installed.json")
+    if not (os.path.exists(installed) and filecmp.cmp(lock, installed, shallow=False)):
         run(["npm", "ci", "--no-audit", "--no-fund", "--ignore-scripts"], folder)
+        shutil.copy(lock, installed)
     return ["node", os.path.join(folder, "scenario.js")]
 
 

@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import guide_form
 from client_libraries import languages
-from client_libraries.clients import Skip, at_least, tool
+from client_libraries.clients import needs_go, needs_node, needs_rust, why_skipped
 from cluster_nodes import execute as write, processes, query, signal_all, wait_for
 from rqnode import NodeError
 
@@ -165,7 +165,7 @@ def drizzle_kit(c):
     folder = os.path.join(c.args.work, "drizzle_kit")
     os.makedirs(folder, exist_ok=True)
     try:
-        languages.npm(folder, "drizzle-kit@0.31.11", "drizzle-orm@0.45.4", "@libsql/client@0.18.0", "--legacy-peer-deps")
+        languages.npm(folder, "drizzle-kit@0.31.11", "drizzle-orm@0.45.4", "@libsql/client@0.18.0")
     except (NodeError, subprocess.SubprocessError) as e:
         c.check(False, "not ready: %s" % e)
         return
@@ -208,27 +208,21 @@ def script(prepare, name):
     return ready
 
 
-# Name, what makes it ready, its protocol, the tool that it needs, and since which version.
-CLIENTS = (("javascript", script(languages.javascript, "javascript.mjs"), "http", ["node", "--version"], (18, 0)),
-           ("javascript_by_websocket", script(languages.javascript, "javascript.mjs"), "ws", ["node", "--version"], (18, 0)),
-           ("python", script(languages.python, "python.py"), "http", ["python3", "--version"], (3, 9)),
-           ("sqlalchemy", script(languages.sqlalchemy, "sqlalchemy_engine.py"), "http", ["python3", "--version"], (3, 9)),
-           ("django", script(languages.django, "django_engine.py"), "http", ["python3", "--version"], (3, 11)),
-           ("go", compiled_go, "http", ["go", "version"], (1, 20)), ("go_by_websocket", compiled_go, "ws", ["go", "version"], (1, 20)),
-           ("rust", compiled_rust, "http", ["cargo", "--version"], (1, 83)))
+# Name, what makes it ready, its protocol, and the check for its tools.
+CLIENTS = (("javascript", script(languages.javascript, "javascript.mjs"), "http", needs_node),
+           ("javascript_by_websocket", script(languages.javascript, "javascript.mjs"), "ws", needs_node),
+           ("python", script(languages.python, "python.py"), "http", languages.needs_libsql),
+           ("sqlalchemy", script(languages.sqlalchemy, "sqlalchemy_engine.py"), "http", languages.needs_sqlalchemy_libsql),
+           ("django", script(languages.django, "django_engine.py"), "http", languages.needs_nothing),
+           ("go", compiled_go, "http", needs_go), ("go_by_websocket", compiled_go, "ws", needs_go),
+           ("rust", compiled_rust, "http", needs_rust))
 
 
 def missing(test):
     if test is all_of_them:
         return None if READY else "no client is ready"
-    _, _, _, command, version = next((client for client in CLIENTS if test.__name__ == "connection_of_" + client[0]), CLIENTS[0])
-    try:
-        at_least(command, version)
-        if command[0] == "node":
-            tool("npm")
-    except Skip as e:
-        return str(e)
-    return None
+    *_, needs = next((client for client in CLIENTS if test.__name__ == "connection_of_" + client[0]), CLIENTS[0])
+    return why_skipped(needs)
 
 
 READY = []    # name, command, its folder, protocol

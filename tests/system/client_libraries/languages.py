@@ -7,7 +7,9 @@ import http.client
 import http.server
 import itertools
 import os
+import pathlib
 import re
+import shutil
 import ssl
 import subprocess
 import sys
@@ -19,7 +21,7 @@ import cases
 import guide_form
 import named_form
 from access.harness import Caller, grant
-from client_libraries.clients import RUN_SECONDS, Skip, at_least, run, tool
+from client_libraries.clients import RUN_SECONDS, at_least, needs_go, needs_node, needs_rust, older_python, run, virtual_environment, why_skipped
 from cluster_nodes import Cluster, execute, query, wait_for
 from http_api.http_tls import make_certificates
 from rqnode import NodeError
@@ -27,7 +29,18 @@ from rqnode import NodeError
 PAGE = os.path.join(cases.ROOT, "docs/languages.md")
 DOCUMENTED = "localhost:4000/databases/shop"
 CONSTRAINTS = os.path.join(cases.ROOT, "tests/clients/python/constraints.txt")
+# These drivers have no wheels for the latest Python. Each directory's .python-version names the last release that has one.
+NATIVE_DRIVERS = {name: pathlib.Path(cases.ROOT, "tests/clients/python", name, ".python-version").read_text().strip() for name in ("libsql", "sqlalchemy-libsql")}
 MIGRATIONS = ("CREATE TABLE items(id INTEGER PRIMARY KEY, name TEXT UNIQUE, stock INTEGER)", "INSERT INTO items(name, stock) VALUES('pen', 1)")
+CARGO_TOML = """[package]
+name = "example"
+edition = "2024"
+rust-version = "1.100"
+
+[dependencies]
+libsql = { version = "=0.10.1", default-features = false, features = ["remote", "tls"] }
+tokio = { version = "=1.55.1", features = ["full"] }
+"""
 
 
 def example(title, number=0):
@@ -59,10 +72,13 @@ def write(folder, name, text):
 # Each makes its packages ready, and returns the name of the example's file and the command that runs it.
 
 def npm(folder, *packages):
-    if not os.path.exists(os.path.join(folder, "ready")):
+    ready = pathlib.Path(folder, "ready")
+    if not ready.exists() or ready.read_text() != " ".join(packages):
+        ready.unlink(missing_ok=True)
+        shutil.rmtree(os.path.join(folder, "node_modules"), ignore_errors=True)
         write(folder, "package.json", "{}")
-        run(["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", *packages], folder)
-        write(folder, "ready", "")
+        run(["npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--no-package-lock", *packages], folder)
+        ready.write_text(" ".join(packages))
     return "example.mjs", ["node", "example.mjs"]
 
 
@@ -76,7 +92,8 @@ def drizzle(folder):
 
 def prisma_packages(folder):
     os.environ["CHECKPOINT_DISABLE"] = "1"      # Otherwise its command line reports to its makers.
-    return npm(folder, "prisma@7.10.1", "@prisma/client@7.10.1", "@prisma/adapter-libsql@7.10.0", "@libsql/client@0.17.4")
+    # Prisma 8 has no adapter for libSQL. The client is the version that the adapter depends on.
+    return npm(folder, "prisma@7.10.1", "@prisma/client@7.10.1", "@prisma/adapter-libsql@7.10.1", "@libsql/client@0.17.4")
 
 
 def prisma(folder):
@@ -87,7 +104,7 @@ def prisma(folder):
 
 
 def kysely(folder):
-    return npm(folder, "@libsql/client@0.18.0", "kysely@0.28.21", "@libsql/kysely-libsql@0.4.1")
+    return npm(folder, "@libsql/client@0.18.0", "kysely@0.29.10", "@libsql/kysely-libsql@0.4.1")
 
 
 def knex(folder):
@@ -103,10 +120,9 @@ def sequelize(folder):
 
 
 def pip(folder, *packages):
-    interpreter = os.path.join(folder, "venv/bin/python")
-    if not os.path.exists(interpreter):
-        run([sys.executable, "-m", "venv", "venv"], folder)
-    run([interpreter, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary=libsql", "-c", CONSTRAINTS, *packages], folder)
+    driver = next((name for name in packages if name in NATIVE_DRIVERS), None)
+    interpreter = virtual_environment(folder, older_python(NATIVE_DRIVERS[driver]) if driver else sys.executable)
+    run([interpreter, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary=:all:", "-c", CONSTRAINTS, *packages], folder)
     return "example.py", [interpreter, "example.py"]
 
 
@@ -150,10 +166,9 @@ def golang_migrate(folder):
 
 
 def rust_packages(folder):
-    if not os.path.exists(os.path.join(folder, "Cargo.toml")):
-        run(["cargo", "init", "--quiet", "--vcs", "none", "--name", "example"], folder)
-        run(["cargo", "add", "--quiet", "libsql@=0.9.30", "--no-default-features", "--features", "remote,tls"], folder)
-        run(["cargo", "add", "--quiet", "tokio@=1.54.2", "--features", "full"], folder)
+    write(folder, "Cargo.toml", CARGO_TOML)
+    if not os.path.exists(os.path.join(folder, "src/main.rs")):
+        write(folder, "src/main.rs", "fn main() {}\n")
 
 
 def rust(folder):
@@ -167,28 +182,32 @@ def php(folder):
     return "shop.php", ["php", "shop.php"]
 
 
-# Title on the page, what makes it ready, the tool that it needs, and since which version.
-LANGUAGES = (("JavaScript", javascript, ["node", "--version"], (18, 0)), ("Drizzle", drizzle, ["node", "--version"], (18, 0)),
-             ("Prisma", prisma, ["node", "--version"], (20, 19)), ("Python", python, ["python3", "--version"], (3, 9)),
-             ("SQLAlchemy", sqlalchemy, ["python3", "--version"], (3, 9)),
-             ("Django", django, ["python3", "--version"], (3, 11)), ("Go", go, ["go", "version"], (1, 20)),
-             ("Rust", rust, ["cargo", "--version"], (1, 83)), ("PHP", php, ["php", "--version"], (8, 0)))
-SETUPS = (("Kysely", kysely, ["node", "--version"], (20, 0)), ("Knex", knex, ["node", "--version"], (18, 0)),
-          ("TypeORM", typeorm, ["node", "--version"], (20, 0)), ("Sequelize", sequelize, ["node", "--version"], (18, 0)),
-          ("pandas", pandas, ["python3", "--version"], (3, 11)),
-          ("GORM", gorm, ["go", "version"], (1, 24)), ("goose", goose, ["go", "version"], (1, 24)),
-          ("golang-migrate", golang_migrate, ["go", "version"], (1, 24)))
+def needs_libsql():
+    older_python(NATIVE_DRIVERS["libsql"])
+
+
+def needs_sqlalchemy_libsql():
+    older_python(NATIVE_DRIVERS["sqlalchemy-libsql"])
+
+
+def needs_nothing():
+    """For a program that runs on the suite's own interpreter."""
+
+
+def needs_php():
+    at_least(["php", "--version"], (8, 0))
+
+
+# Title on the page, the function that installs its packages, and the check for its tools.
+LANGUAGES = (("JavaScript", javascript, needs_node), ("Drizzle", drizzle, needs_node), ("Prisma", prisma, needs_node),
+             ("Python", python, needs_libsql), ("SQLAlchemy", sqlalchemy, needs_sqlalchemy_libsql), ("Django", django, needs_nothing),
+             ("Go", go, needs_go), ("Rust", rust, needs_rust), ("PHP", php, needs_php))
+SETUPS = (("Kysely", kysely, needs_node), ("Knex", knex, needs_node), ("TypeORM", typeorm, needs_node), ("Sequelize", sequelize, needs_node),
+          ("pandas", pandas, needs_sqlalchemy_libsql), ("GORM", gorm, needs_go), ("goose", goose, needs_go), ("golang-migrate", golang_migrate, needs_go))
 
 
 def missing(test):
-    _, _, command, version = next(l for l in (*SETUPS, *LANGUAGES) if test.__name__.startswith(l[1].__name__))
-    try:
-        at_least(command, version)
-        if command[0] == "node":
-            tool("npm")
-    except Skip as e:
-        return str(e)
-    return None
+    return why_skipped(next(needs for _, language, needs in (*SETUPS, *LANGUAGES) if test.__name__.startswith(language.__name__)))
 
 
 def write_example(title, folder, file, url):
@@ -421,7 +440,7 @@ def main():
     args = parser.parse_args()
     # Both may run at the same time, and one folder has one program's packages.
     args.work = os.path.abspath(args.work or os.path.join(cases.ROOT, "build", "setups" if args.setups else "languages"))
-    tests = [test_of(title, language) for title, language, _, _ in (SETUPS if args.setups else LANGUAGES)]
+    tests = [test_of(title, language) for title, language, _ in (SETUPS if args.setups else LANGUAGES)]
     if args.setups:
         tests += (javascript_with_an_embedded_replica, javascript_when_a_node_dies, javascript_with_large_integers, javascript_with_an_authority,
                   python_with_an_authority, drizzle_kit)

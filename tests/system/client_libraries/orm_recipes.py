@@ -110,11 +110,11 @@ def values_of(title: str, driver: str):
         project.run(script)
         folder = os.path.join(c.args.work, driver.partition("@")[0])
         languages.npm(folder, driver)
-        if not os.path.exists(os.path.join(folder, "built")):
+        if not os.path.exists(os.path.join(folder, "node_modules/.built")):
             # Compiles with Node's own headers, since prebuilt binaries aren't in the registry.
             headers = os.path.dirname(os.path.dirname(os.path.realpath(tool("node"))))
             run(["env", "CFLAGS=-O0", "CXXFLAGS=-O0", "npm_config_build_from_source=true", "npm_config_nodedir=" + headers, "npm", "rebuild"], folder)
-            languages.write(folder, "built", "")
+            languages.write(folder, "node_modules/.built", "")
         project.run(script, os.path.join(folder, "node_modules", os.path.basename(folder)))
     test.__name__ = title.lower() + "_values"
     return test
@@ -199,9 +199,9 @@ def example_of(title: str):
 
 if __name__ == "__main__":
     sys.exit(orm_programs.main(__doc__, [
-        example_of("TypeORM"), values_of("TypeORM", "better-sqlite3@12.4.1"), typeorm_migrations, typeorm_recovers,
+        example_of("TypeORM"), values_of("TypeORM", "better-sqlite3@13.3.0"), typeorm_migrations, typeorm_recovers,
         in_mode("TypeORM", "concurrent", "unique_race", "node typeorm_race.mjs"),
-        example_of("Sequelize"), values_of("Sequelize", "sqlite3@5.1.7"), sequelize_migrations, sequelize_driver,
+        example_of("Sequelize"), values_of("Sequelize", "sqlite3@6.0.1"), sequelize_migrations, sequelize_driver,
         in_mode("Sequelize", "immediate", "read_only", "node sequelize_read_only.mjs"),
         sqlalchemy_values, in_mode("SQLAlchemy", "immediate", "read_only", "venv/bin/python sqlalchemy_read_only.py"),
         python_large_integers, in_mode("Prisma", "concurrent", "unique_race", "node prisma_race.mjs")]))

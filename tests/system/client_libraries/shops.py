@@ -11,7 +11,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 from client_libraries import languages
-from client_libraries.clients import RUN_SECONDS, Skip, at_least, run, tool
+from client_libraries.clients import RUN_SECONDS, needs_go, needs_node, needs_rust, run, why_skipped
 from cluster_nodes import execute, led, query
 from rqnode import NodeError
 
@@ -52,19 +52,11 @@ def rust(folder):
     return ["target/debug/example"]
 
 
-NEEDS = {drizzle: (["node", "--version"], (18, 0)), prisma: (["node", "--version"], (20, 19)), sqlalchemy: (["python3", "--version"], (3, 9)),
-         django: (["python3", "--version"], (3, 11)), golang: (["go", "version"], (1, 20)), rust: (["cargo", "--version"], (1, 83))}
+NEEDS = {drizzle: needs_node, prisma: needs_node, sqlalchemy: languages.needs_sqlalchemy_libsql, django: languages.needs_nothing, golang: needs_go, rust: needs_rust}
 
 
 def missing(test):
-    command, version = next(needs for shop, needs in NEEDS.items() if shop.__name__ == test.__name__)
-    try:
-        at_least(command, version)
-        if command[0] == "node":
-            tool("npm")
-    except Skip as e:
-        return str(e)
-    return None
+    return why_skipped(next(needs for shop, needs in NEEDS.items() if shop.__name__ == test.__name__))
 
 
 def customers(folder, shop, nodes, seconds):
