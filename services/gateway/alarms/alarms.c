@@ -145,7 +145,7 @@ static int clock_jumped(const alarm_facts *f, char text[static ALARM_TEXT_BYTES]
                         continue;
                 (void) snprintf(text, ALARM_TEXT_BYTES, "the cluster's clock has jumped %.1f days ahead: the deletion "
                                 "of tokens, dropped databases, history and backups is deferred",
-                                (double) (to_s - from_s) / DAY_S);
+                                (double) (to_s - from_s) / (double) DAY_S);
                 return RQ_HEALTH_WARNING;
         }
         return f->consensus == NULL ? UNKNOWN : RQ_HEALTH_OK;

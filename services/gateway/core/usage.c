@@ -138,7 +138,8 @@ size_t usage_rank(usage_table *t, uint64_t now_us, const database_usage *ret_lis
         RQ_CLEANUP(rq_freep) database_usage **all = calloc(count, sizeof(database_usage *));
         if (all == NULL)
                 return 0;
-        const double decay = exp2(-(double) (now_us - RQ_TAKE(t->ranked_us, now_us)) / 1e6 / USAGE_HALF_LIFE_S);
+        const double decay = exp2(-(double) (now_us - RQ_TAKE(t->ranked_us, now_us)) / 1e6 /
+                                  (double) USAGE_HALF_LIFE_S);
         for (size_t i = 0, cursor = 0; i < count; i++) {
                 all[i] = i == 0 ? &t->of_default : rq_table_next(&t->named, &cursor, NULL);
                 const usage_counts recent = since_ranked(all[i]);

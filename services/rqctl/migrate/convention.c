@@ -35,7 +35,7 @@ const convention conventions[] = {
           { { EVIDENCE_LAYOUT, NULL, "" } },
           .files = "*/up.sql", .order = PART_PREFIX, .applies_late = true,
           .history = { "__diesel_schema_migrations", "*,version,*", PART_PREFIX,
-                       ROW("version", "0") ONE_FILE "FROM __diesel_schema_migrations" } },
+                       ROW("version", "0") ONE_FILE "FROM __diesel_schema_migrations", .identifies_files = false } },
         { "flyway",
           { { EVIDENCE_LAYOUT, NULL, "" } },
           .files = "@([VB][0-9]*([0-9._])__*|V[0-9]*([0-9.])|R__*).sql", .is_recursive = true,
@@ -46,20 +46,21 @@ const convention conventions[] = {
                        "type LIKE '%BASELINE' AS through, type <> 'SQL' OR version IS NULL AS optional "
                        "FROM flyway_schema_history WHERE type NOT IN ('SCHEMA', 'DELETE') AND type NOT LIKE "
                        "'UNDO%' AND installed_rank IN (SELECT max(installed_rank) FROM flyway_schema_history GROUP BY "
-                       "coalesce(version, description))" } },
+                       "coalesce(version, description))", .identifies_files = false } },
         { "goose",
           { { EVIDENCE_MOST, NULL, "+goose up" } },
           .files = "+([0-9])_*.sql", .order = PART_VERSION, .up = "+gooseup", .down = "+goosedown*",
           .end_comment = "+goosestatementend", .placeholders = PLACEHOLDERS_ENVIRONMENT,
           .history = { "goose_db_version", "*,version_id,is_applied,*", PART_NUMBER,
                        ROW("version_id", "0") ONE_FILE "FROM goose_db_version WHERE is_applied AND version_id > 0 AND "
-                       "id IN (SELECT max(id) FROM goose_db_version GROUP BY version_id)" } },
+                       "id IN (SELECT max(id) FROM goose_db_version GROUP BY version_id)",
+                       .identifies_files = false } },
         { "dbmate",
           { { EVIDENCE_MOST, NULL, "migrate:up" } },
           .files = "[0-9]*.sql", .order = PART_NAME, .applies_late = true,
           .up = "migrate:up*", .down = "migrate:down*", .has_many_sections = true,
           .history = { "schema_migrations", ",version,!(*dirty*)", PART_NUMBER,
-                       ROW("version", "0") ONE_FILE "FROM schema_migrations" } },
+                       ROW("version", "0") ONE_FILE "FROM schema_migrations", .identifies_files = false } },
         { "atlas",
           { { EVIDENCE_MARKER, "atlas.sum", NULL }, { EVIDENCE_ANY, NULL, "-- atlas:" },
             { EVIDENCE_ANY, NULL, "-- down.sql --" } },
@@ -67,7 +68,7 @@ const convention conventions[] = {
           .up = "migration.sql", .down = "down.sql", .has_many_sections = true, .has_directives = true,
           .history = { "atlas_schema_revisions", "*,applied,total,*", PART_PREFIX,
                        ROW("version", "applied < total AND NOT type & 4") "type & 1 AS through, 0 AS optional "
-                       "FROM atlas_schema_revisions WHERE version NOT LIKE '.%'" } },
+                       "FROM atlas_schema_revisions WHERE version NOT LIKE '.%'", .identifies_files = false } },
         { "wrangler",
           { { EVIDENCE_ANY, NULL, "-- Migration number:" }, { EVIDENCE_NEIGHBOR, "wrangler.toml", "d1_databases" },
             { EVIDENCE_NEIGHBOR, "wrangler.json", "d1_databases" },
@@ -81,13 +82,13 @@ const convention conventions[] = {
           .files = "+([0-9])_*.sql", .order = PART_VERSION, .applies_late = true,
           .history = { "_sqlx_migrations", "*,success,*", PART_NUMBER,
                        CHECKED_ROW("version", "lower(hex(checksum))", "NOT success") ONE_FILE
-                       "FROM _sqlx_migrations" } },
+                       "FROM _sqlx_migrations", .identifies_files = false } },
         { "golang-migrate",
           { { EVIDENCE_LAYOUT, NULL, "" } },
           .files = "+([0-9])_*.up.*sql", .order = PART_VERSION,
           .history = { "schema_migrations", ",version,dirty,*", PART_NUMBER,
-                       ROW("version", "dirty") "1 AS through, 0 AS optional FROM schema_migrations WHERE version >= 0"
-          } },
+                       ROW("version", "dirty") "1 AS through, 0 AS optional FROM schema_migrations WHERE version >= 0",
+                       .identifies_files = false } },
         { "plain", .files = "@(*.sql|*/migration.sql|*/up.sql)", .order = PART_VERSION },
 };
 

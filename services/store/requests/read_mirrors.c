@@ -19,7 +19,7 @@ static const struct { uint32_t jobs, jobs_per_database; } lane_limits[MIRROR_LAN
 };
 
 static read_request *of_node(rq_list *node) { return RQ_LIST_ENTRY(node, read_request, wait.by_index); }
-static wait_applied *queue_of(reads *r, mirror_lane lane) { return &r->waits[WAIT_LANE + lane]; }
+static wait_applied *queue_of(reads *r, mirror_lane lane) { return &r->waits[WAIT_LANE + (int) lane]; }
 
 void read_note_mirror(read_request *q) {
         static const mirror_lane lanes[MIRROR_KINDS] = { [MIRROR_UPDATE] = LANE_UPDATE, [MIRROR_CHUNK] = LANE_CHUNK,
