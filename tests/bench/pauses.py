@@ -30,8 +30,9 @@ def watch(core, stop, found):
 @contextlib.contextmanager
 def watched():
     """Yields a list. After the block, it has the begin and end of each pause, by the monotonic clock."""
-    stop, found, pauses = multiprocessing.RawValue("b", 0), multiprocessing.Queue(), []
-    watchers = [multiprocessing.Process(target=watch, args=(core, stop, found)) for core in os.sched_getaffinity(0)]
+    forking = multiprocessing.get_context("fork")
+    stop, found, pauses = forking.RawValue("b", 0), forking.Queue(), []
+    watchers = [forking.Process(target=watch, args=(core, stop, found)) for core in os.sched_getaffinity(0)]
     for watcher in watchers:
         watcher.start()
     try:

@@ -128,9 +128,10 @@ def summarize_rows(rows):
 def run_seeds(args):
     print("seed %d" % args.seed, flush=True)
     began, counts, rows, failures, finished = time.monotonic(), Counter(), Counter(), Counter(), 0
-    with multiprocessing.Manager() as manager:
-        next_seed, kinds, reports = multiprocessing.Value("q", args.seed), manager.dict(), multiprocessing.Queue()
-        workers = [multiprocessing.Process(target=work, args=(args, next_seed, kinds, reports)) for _ in range(args.jobs)]
+    forking = multiprocessing.get_context("fork")
+    with forking.Manager() as manager:
+        next_seed, kinds, reports = forking.Value("q", args.seed), manager.dict(), forking.Queue()
+        workers = [forking.Process(target=work, args=(args, next_seed, kinds, reports)) for _ in range(args.jobs)]
         for worker in workers:
             worker.start()
         try:

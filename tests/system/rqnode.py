@@ -7,6 +7,7 @@ checked first, so that a recycled pid is never hit. Everything stays on the loop
 """
 
 import atexit
+import ctypes
 import os
 import random
 import select
@@ -261,22 +262,20 @@ def proc_entries():
         return {(int(e.name), e.inode()) for e in entries if e.name.isdigit() and e.name not in kernel}
 
 
+LIBC = ctypes.CDLL(None)    # a Python that was built for older systems lacks the pidfd functions
+
+
 def send_signal(proc, sig):
     """Signals exactly this process; False if it is gone (or None)."""
     if proc is None:
         return False
-    try:
-        fd = os.pidfd_open(proc.pid)
-    except OSError:
+    if (fd := LIBC.pidfd_open(proc.pid, 0)) < 0:
         return False
     try:
         now = read_proc(proc.pid)       # checked after the open: the pidfd can't change its process
         if now is None or now.start != proc.start:
             return False
-        signal.pidfd_send_signal(fd, sig)
-        return True
-    except OSError:
-        return False
+        return LIBC.pidfd_send_signal(fd, sig, None, 0) == 0
     finally:
         os.close(fd)
 

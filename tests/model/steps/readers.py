@@ -116,7 +116,7 @@ def mirror(trial, step):
     status, _, errors = trial.run("rqctl", node, "mirror", *(["--once", path] if step.get("once") else ["wait", path, str(trial.history[-1].last)]))
     if status:
         raise Fault("mirror: fails", errors.strip())
-    file = sqlite3.connect("file:%s?mode=ro" % path, PATIENCE, uri=True)
+    file = sqlite3.connect("file:%s?mode=ro" % path, timeout=PATIENCE, uri=True)
     try:
         image = file.serialize()
     except sqlite3.Error as e:

@@ -15,15 +15,11 @@ import subprocess
 import sys
 import threading
 import time
-import warnings
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import proxy_form
+from password_hashes import crypt, sha512
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm, send_signal
-
-with warnings.catch_warnings():
-    warnings.simplefilter("ignore")
-    import crypt        # the C library's; makes the hashes that a node must check
 
 LONG = 30.0             # patience: a sanitized node on a busy machine
 
@@ -32,9 +28,9 @@ def basic(user, password):
     return {"Authorization": "Basic " + base64.b64encode(("%s:%s" % (user, password)).encode()).decode()}
 
 
-SHA512 = crypt.crypt("hunter2", crypt.mksalt(crypt.METHOD_SHA512, rounds=5000))
-BCRYPT = crypt.crypt("tr0ub4dor", crypt.mksalt(crypt.METHOD_BLOWFISH, rounds=16))
-YESCRYPT = crypt.crypt("correct horse", "$y$j75$" + "abcdefghijklmnop")
+SHA512 = sha512("hunter2", rounds=5000)
+BCRYPT = crypt("tr0ub4dor", "$2b$04$abcdefghijklmnopqrstuu")
+YESCRYPT = crypt("correct horse", "$y$j75$" + "abcdefghijklmnop")
 
 USERS = [
     {"username": "root", "password": SHA512, "perms": ["all"]},
@@ -154,7 +150,7 @@ def hashes(b):
         check(b.status(basic(user, password), "/db/query?q=SELECT%201") == 401, "%s logs in with what isn't the password" % user)
 
     # Many at once that nobody remembers yet, with bodies behind them, and half of them wrong.
-    b.write(USERS + [{"username": "new", "password": crypt.crypt("n", crypt.mksalt(crypt.METHOD_SHA512, rounds=50000)), "perms": ["execute"]}])
+    b.write(USERS + [{"username": "new", "password": sha512("n", rounds=50000), "perms": ["execute"]}])
     check(b.node.log_says("Users were read again: 7"), "the changed file wasn't read")
     statuses = []
 
@@ -179,7 +175,7 @@ def hashes(b):
 
 def pipelined(b):
     """What waits behind a password is answered in order, a body that came with it isn't lost."""
-    b.write([dict(USERS[0], password=crypt.crypt("hunter2", crypt.mksalt(crypt.METHOD_SHA512, rounds=60000)))] + USERS[1:])
+    b.write([dict(USERS[0], password=sha512("hunter2", rounds=60000))] + USERS[1:])
     b.tally.check(b.node.log_says("Users were read again: 6"), "the changed file wasn't read")
     head = "POST /db/query HTTP/1.1\r\nHost: x\r\nAuthorization: %s\r\nContent-Length: %d\r\n\r\n%s"
     texts = ['["SELECT %d AS n"]' % i for i in range(5)]
@@ -269,7 +265,7 @@ def forgotten_program(b):
 def flood(b):
     """Wrong passwords for names that come up once, from many addresses: hashes are slow, places are few."""
     check = b.tally.check
-    b.write([dict(USERS[0], password=crypt.crypt("hunter2", crypt.mksalt(crypt.METHOD_SHA512, rounds=150000)))] + USERS[1:])
+    b.write([dict(USERS[0], password=sha512("hunter2", rounds=150000))] + USERS[1:])
     before = b.node.log().count("Users were read again: 6")
     send_signal(b.node.root_proc(), signal.SIGHUP)
     deadline = time.monotonic() + LONG

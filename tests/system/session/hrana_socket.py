@@ -9,18 +9,14 @@ import socket
 import struct
 import sys
 import time
-import warnings
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import proxy_form
 from cluster_nodes import processes, signal_all, wait_for
+from password_hashes import sha512
 from rqnode import TIMED
 from session.hrana import batch, execute, ready, value
-
-with warnings.catch_warnings():
-    warnings.simplefilter("ignore")
-    import crypt        # the C library's; makes the hash that the node must check
 
 CLOSE, PING, PONG = 8, 9, 10
 MASK = b"\x01\x02\x03\x04"
@@ -178,7 +174,7 @@ def frames(c):
 def users(c):
     path = os.path.join(c.args.dir or "/tmp", "hrana-users-%d.json" % os.getpid())
     with open(path, "w", encoding="utf-8") as f:
-        json.dump([{"username": "app", "password": crypt.crypt("secret", crypt.mksalt(crypt.METHOD_SHA512, rounds=5000)), "perms": ["query", "execute"]},
+        json.dump([{"username": "app", "password": sha512("secret", rounds=5000), "perms": ["query", "execute"]},
                    {"username": "reader", "password": "r", "perms": ["query"]}, {"username": "*", "perms": ["ready"]}], f)
     try:
         node = c.node("a", "-auth", path)
