@@ -24,6 +24,7 @@ PROJECT = os.path.join(cases.ROOT, "packaging/jdbc")
 TESTS = os.path.join(cases.ROOT, "tests/clients/jdbc")
 BUILD = os.path.join(cases.ROOT, "build-jdbc")
 JUNIT = "org.junit.platform:junit-platform-console-standalone:"
+SQLITE_JDBC = "org.xerial:sqlite-jdbc:3.54.1.0"
 # These JVMs run for seconds, so optimizing costs more than it saves.
 JVM_OPTIONS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 RUN_SECONDS = 900
@@ -36,9 +37,9 @@ class Target(NamedTuple):
     classes: tuple[str, ...]
 
 
-CURRENT_JAVA = Target(25, (JUNIT + "6.1.3", "org.xerial:sqlite-jdbc:3.54.1.0"), ("*",))
+CURRENT_JAVA = Target(25, (JUNIT + "6.1.3", SQLITE_JDBC), ("*",))
 # The oldest Java that the driver supports. JUnit 6 needs Java 17.
-OLDEST_JAVA = Target(11, (JUNIT + "1.14.5",), ("BasicsTest", "Database", "ItemsFixture", "LossesTest", "Relay", "TimeoutsTest"))
+OLDEST_JAVA = Target(11, (JUNIT + "1.14.5", SQLITE_JDBC), ("BasicsTest", "Database", "ItemsFixture", "LossesTest", "Relay", "TimeoutsTest"))
 
 
 def files(pattern):
