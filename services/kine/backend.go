@@ -42,9 +42,14 @@ func keyValue(row *table.Row) *server.KeyValue {
 	return &server.KeyValue{Key: row.Key, Value: row.Value, CreateRevision: row.CreateRevision, ModRevision: row.Revision, Lease: row.Lease}
 }
 
+// healthKey is created at startup. tests/kine/conformance.py links the program without one.
+var healthKey = server.HealthKey
+
 func (b *backend) Start(ctx context.Context) error {
-	if _, err := b.table.Create(ctx, server.HealthKey, []byte(server.HealthVal), 0); err != nil {
-		return err
+	if healthKey != "" {
+		if _, err := b.table.Create(ctx, healthKey, []byte(server.HealthVal), 0); err != nil {
+			return err
+		}
 	}
 	go func() {
 		for ; ctx.Err() == nil; time.Sleep(time.Second) { // ttl.Run ends when its watch does

@@ -10,9 +10,8 @@ const chunkBytes = 1 << 20
 
 // streamRanges answers RangeStream, which Kubernetes uses for lists from 1.37 on, with the result of Range in chunks.
 //
-// The RangeStream of kine 0.17.8 is wrong for a range that exceeds its limit. It reports the revision of a later count, so a
-// watch from there misses changes. And if the limit falls on the end of one of its batches (10, 30, 70, ...), it returns one
-// key too many and reports that none is left.
+// The RangeStream of kine 0.18.0 is wrong for a range that exceeds its limit. It reports the revision of a later count, so a
+// watch from there misses changes.
 func streamRanges(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 	if info.FullMethod != pb.KV_RangeStream_FullMethodName {
 		return next(service, stream)

@@ -11,11 +11,17 @@ import shutil
 import subprocess
 import sys
 
-from kine_programs import BUILD, MODULE, Case, build, cases, go, go_missing
+from kine_programs import BUILD, MODULE, Case, cases, go, go_missing
 
-# The two changes that kine makes, too: its table begins with two rows, and one wait is too short for a busy machine.
-CHANGES = [("watcher_test.go", "NewTooLargeResourceVersionError(uint64(102), 1, 0)", "NewTooLargeResourceVersionError(uint64(102), 2, 0)"),
-           ("compact_test.go", "waitTimeout = 100 * waitDelay", "waitTimeout = 500 * waitDelay")]
+# One wait is too short for a busy machine.
+CHANGES = [("compact_test.go", "waitTimeout = 100 * waitDelay", "waitTimeout = 500 * waitDelay")]
+
+
+def build_without_health_key():
+    """The tests expect an empty database at revision 1. kine's own test server omits the key, too."""
+    program = os.path.join(BUILD, "rq-kine-conformance")
+    go("build", "-ldflags=-X main.healthKey=", "-o", program, ".")
+    return program
 
 
 def build_tests():
@@ -39,7 +45,7 @@ def build_tests():
 
 
 def the_storage_tests_of_kubernetes(c):
-    environment = {**os.environ, "RQ_TEST_RQD": c.args.rqd, "RQ_TEST_KINE": build()}
+    environment = {**os.environ, "RQ_TEST_RQD": c.args.rqd, "RQ_TEST_KINE": build_without_health_key()}
     program, folder = build_tests()
     done = subprocess.run([program, "-test.v", "-test.parallel", "1", "-test.timeout", "60m", "-test.run", c.args.run], cwd=folder, env=environment,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", check=False)

@@ -19,10 +19,6 @@ import (
 	storagetesting "k8s.io/apiserver/pkg/storage/testing"
 )
 
-func NewTestConfig(testing.TB) *embed.Config {
-	return &embed.Config{WatchProgressNotifyInterval: 5 * time.Second}
-}
-
 func freeAddresses(t testing.TB) (addresses [3]string) {
 	for i := range addresses {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,9 +45,10 @@ func run(t testing.TB, setting string, arguments ...string) {
 	})
 }
 
-func RunEtcd(t testing.TB, config *embed.Config) *kubernetes.Client {
-	if config == nil {
-		config = NewTestConfig(t)
+func RunEtcd(t testing.TB, options ...func(*embed.Config)) *kubernetes.Client {
+	config := &embed.Config{WatchProgressNotifyInterval: 5 * time.Second}
+	for _, apply := range options {
+		apply(config)
 	}
 	free := freeAddresses(t)
 	run(t, "RQ_TEST_RQD", "-log-level", "warning", "-http-addr", free[0], "-raft-addr", free[1], t.TempDir()+"/rq")
