@@ -18,7 +18,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import proxy_form
-from password_hashes import crypt, sha512
+from access.password_hashes import crypt, sha512
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm, send_signal
 
 LONG = 30.0             # patience: a sanitized node on a busy machine

@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 import proxy_form
 from cluster_nodes import processes, signal_all, wait_for
-from password_hashes import sha512
+from access.password_hashes import sha512
 from rqnode import TIMED
 from session.hrana import batch, execute, ready, value
 
