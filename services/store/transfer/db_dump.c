@@ -429,12 +429,11 @@ static void put_tables(dump *d, bool shadows) {
 }
 
 /* Writes SQLite's own tables, behind all others: sqlite_sequence is there once a table with
- * AUTOINCREMENT is. */
+ * AUTOINCREMENT is. A loaded file may have sqlite_stat4, which rq doesn't maintain and most builds cannot load. */
 static void put_sqlites_own(dump *d) {
         static const struct { const char *name, *before; } own[] = {
                 { "sqlite_sequence", "DELETE FROM \"sqlite_sequence\";\n" },
                 { "sqlite_stat1", "ANALYZE \"sqlite_master\";\n" },
-                { "sqlite_stat4", "" },
         };
         for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
                 RQ_CLEANUP(finalize)

@@ -68,7 +68,7 @@ def empty(case, node):
 def dumps_of_others(case):
     node = case.started(1)[0]
     path = made(case.path("rich.db"), RICH)
-    for name, more in (("the shell's dump", ""), ("after a VACUUM", "VACUUM"), ("with statistics", "ANALYZE")):
+    for name, more in (("the shell's dump", ""), ("after a VACUUM", "VACUUM"), ("with statistics", load_backup.ANALYZE)):
         made(path, more)
         text = shell_dump(path)
         with contextlib.suppress(FileNotFoundError):
@@ -92,6 +92,13 @@ def dumps_of_others(case):
     load_backup.backup_to(node, case.path("back.db"))
     with contextlib.closing(sqlite3.connect(plain)) as a, contextlib.closing(sqlite3.connect(case.path("back.db"))) as b:
         case.check(a.execute("SELECT * FROM a").fetchall() == b.execute("SELECT * FROM a").fetchall(), "iterdump: the rows")
+
+    made(plain, "PRAGMA writable_schema=ON; CREATE TABLE IF NOT EXISTS sqlite_stat4(tbl,idx,neq,nlt,ndlt,sample);"
+         "INSERT INTO sqlite_stat4 VALUES('a','i','1 1','0 0','0 0',X'03011901')")
+    loads(case, node, load_backup.read(plain), "a file from a build with STAT4")
+    load_backup.backup_to(node, case.path("back.sql"), "?fmt=sql")
+    done = subprocess.run(["sqlite3", "-bail", ":memory:"], input=load_backup.read(case.path("back.sql")), capture_output=True, check=False)
+    case.check(done.returncode == 0 and b"sqlite_stat1" in load_backup.read(case.path("back.sql")), "any sqlite3 reads its dump: %s" % done.stderr)
 
 
 def exports_of_programs_with_windows(case):

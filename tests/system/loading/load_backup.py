@@ -30,6 +30,7 @@ MIB = 1024 * 1024
 RESULTS = b'{"results":[]}'
 MEMORY_MIB = 32         # above idle, all processes, at any size (the brief of the product)
 SANITIZED_PSS_KIB = 150 * 1024  # an idle node of a sanitized build has more: memory says nothing then
+ANALYZE = "ANALYZE; DROP TABLE IF EXISTS sqlite_stat4"    # the same statistics with every build of SQLite
 
 
 # ---------------------------------------------------------------------------- helpers
@@ -63,7 +64,7 @@ def make_database(path, rows, pragmas="", more="", size=200, seed=1):
     db.executemany("INSERT INTO seq(v) VALUES(?)", [("a",), (1e999,), (-1e999,), ("nul\0inside",), (b"\0\xff",), (0.1,), (-0.0,), (2 ** 62,)])
     db.execute("DELETE FROM seq WHERE id = 2")
     db.commit()
-    db.execute("ANALYZE")
+    db.executescript(ANALYZE)
     db.commit()
     db.close()
     return path
@@ -191,7 +192,7 @@ def formats_there_and_back(case):
     _, _, packed = ask(node, "GET", "/db/backup?fmt=sql&compress")
     case.check(gzip.decompress(packed) == text, "the same packed")
     db = sqlite3.connect(case.path("dumped.db"))
-    db.executescript(text.decode())
+    db.executescript(text.decode() + "DROP TABLE IF EXISTS sqlite_stat4")    # which the ANALYZE creates in some builds
     db.close()
     case.check(digest(case.path("dumped.db")) == wanted, "SQLite reads the dump as the same")
     empty = make_empty(case.path("empty.db"))

@@ -123,7 +123,7 @@ class Maker:
         self.db.execute("PRAGMA application_id=%d" % self.rng.randrange(99))
         self.db.commit()
         if self.rng.random() < 0.5:
-            self.db.execute("ANALYZE")
+            self.db.executescript(load_backup.ANALYZE)
         self.db.commit()
         if self.rng.random() < 0.5:
             self.db.execute("VACUUM")
