@@ -1,7 +1,10 @@
 # Toolchain for arm64 on a machine of another kind: "packaging/build-packages --arm64" gives it the folder RQ_SYSROOT.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
-set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
+# Debian 12's cross GCC is too old for rq. It still compiles SQLite, whose profile-guided optimization needs GCC.
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
+set(RQ_SQLITE_COMPILER aarch64-linux-gnu-gcc CACHE STRING "Compiler of SQLite")
 set(CMAKE_SYSROOT $ENV{RQ_SYSROOT})
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
