@@ -5,6 +5,7 @@ rq_packaging=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # What the build needs besides the toolchain: a program, header or pkg-config module; its package on Debian and Ubuntu; and on Fedora.
 BUILD_NEEDS=(
   "program:ninja        ninja-build           ninja-build"
+  "program:cc           gcc                   gcc" # of any version: SQLite's configure script ignores CC for its own tools
   "program:make         make                  make"
   "program:patch        patch                 patch"
   "program:gzip         gzip                  gzip"
@@ -51,8 +52,8 @@ KUBERNETES_PACKAGES=(containerd runc containernetworking-plugins conntrack iptab
 FULL_TEST_PACKAGES+=(skopeo umoci "${KUBERNETES_PACKAGES[@]}")
 # Installing these would start them, so unpack_servers only extracts their programs.
 SERVER_PACKAGES=(etcd-server prometheus haproxy nginx)
-CROSS_PACKAGES=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static mmdebstrap)
-RELEASE_PACKAGES=(git python3-venv g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent flit openjdk-17-jdk-headless maven)
+CROSS_PACKAGES=(clang-22 llvm-22 gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static mmdebstrap)
+RELEASE_PACKAGES=(git g++ dpkg-dev rpm mmdebstrap apt-utils createrepo-c gpg gpg-agent flit)
 # Only for ./check --long: SQLite's own tests, and the tests of a release.
 LONG_TEST_PACKAGES=(tcl-dev "${RELEASE_PACKAGES[@]}" "${CROSS_PACKAGES[@]}" podman podman-compose netavark aardvark-dns qemu-system-arm cpio)
 
@@ -214,7 +215,7 @@ install_build_packages() {
     if command -v dnf >/dev/null; then install_with_dnf; else list_missing_build_needs; fi
     return
   fi
-  install_packages libc6-dev make || return 1
+  install_packages gcc libc6-dev make || return 1
   for what in sqlite musl llhttp pcre2; do # third-party source is fetched while the other packages are installed
     cmake -DWHAT=$what -P "$rq_packaging/FetchSources.cmake" >/dev/null 2>&1 & # the build tries again, and reports a failure
   done
@@ -246,7 +247,7 @@ reproducible_tar() {
   tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u+w,go-w,a+rX -cf - "$@"
 }
 
-# Installs the cross compiler and the arm64 libraries. Sets the array toolchain to CMake's options for them.
+# Installs the cross compilers and the arm64 libraries. Sets the array toolchain to CMake's options for them.
 prepare_arm64() {
   export RQ_SYSROOT=${XDG_CACHE_HOME:-${HOME:-}/.cache}/rq/arm64-sysroot
   install_packages "${CROSS_PACKAGES[@]}" && "$rq_packaging/arm64-sysroot" "$RQ_SYSROOT" || return 1
@@ -264,6 +265,11 @@ build_for_distribution() {
   maps=("-ffile-prefix-map=${XDG_CACHE_HOME:-${HOME:-}/.cache}/rq=cache" "-ffile-prefix-map=$root=." "-ffile-prefix-map=$build=build")
   cmake -G Ninja -S "$root" -B "$build" -DRQ_WERROR=ON -DCMAKE_C_FLAGS="${CFLAGS:+$CFLAGS }$(printf '%q ' "${maps[@]}")" "$@" >/dev/null || return 1
   cmake --build "$build" >"$build/ninja.log" || { tail -n 40 "$build/ninja.log" >&2; return 1; }
+  if readelf -d "$build/bin/rqd" | grep -E 'R(UN)?PATH' >&2; then
+    echo "$0: the programs would load libraries from this directory on users' machines. Remove -rpath from LDFLAGS or the" \
+      "compiler's specs (docs/internals/building.md#gcc-from-conda-forge), and delete $build." >&2
+    return 1
+  fi
 }
 
 # Configures and builds a preset of CMakePresets.json. Further options of CMake may follow, and targets after "--".

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints a CycloneDX 1.5 SBOM of a release: its files, and the third-party code in its programs, its JDBC driver and its image.
+"""Prints a CycloneDX 1.5 SBOM of a release: its files, its compilers, and the third-party code in its programs, its JDBC driver and its image.
 
 Shared libraries that the packages take from the user's system are not part of the release, and are not listed. The one file has its
 own copies of some: their property rq:use is "in-the-one-file". It also contains all that is "compiled-in" or "linked-statically".
@@ -78,7 +78,13 @@ def linked(architecture: str, inputs: pathlib.Path) -> list[Json]:
     installed = read_packages(inputs / "build-packages")
     uses = (dict.fromkeys(archive_packages(inputs / "one-file-CMakeCache.txt", installed), "in-the-one-file")
             | dict.fromkeys(archive_packages(inputs / "CMakeCache.txt", installed), "linked-statically"))
-    return [debian_component(name, installed[name], architecture, use) for name, use in sorted(uses.items())]
+    gcc = read_packages(inputs / "compilers")["gcc"]    # Clang links GCC's runtime library, too
+    return [*(debian_component(name, installed[name], architecture, use) for name, use in sorted(uses.items())),
+            component("libgcc", gcc, f"pkg:generic/libgcc@{gcc}?arch={architecture}", "in-the-one-file")]
+
+
+def tool(name: str, version: str, target: str) -> Json:
+    return {"type": "application", "name": name, "version": version, "properties": [{"name": "rq:target", "value": target}]}
 
 
 def artifact(path: pathlib.Path) -> Json:
@@ -89,13 +95,16 @@ def artifact(path: pathlib.Path) -> Json:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--version", required=True)
+    parser.add_argument("--jdk", required=True, help="the version of the JDK that compiled the JDBC driver")
     parser.add_argument("--source", type=pathlib.Path, required=True, help="the unpacked source archive")
-    parser.add_argument("--inputs", type=pathlib.Path, required=True, help="has a directory for each architecture, with CMakeCache.txt, one-file-CMakeCache.txt, build-packages and image-packages")
+    parser.add_argument("--inputs", type=pathlib.Path, required=True, help="has a directory for each architecture, with CMakeCache.txt, one-file-CMakeCache.txt, compilers, build-packages and image-packages")
     parser.add_argument("files", type=pathlib.Path, nargs="+")
     args = parser.parse_args()
     commit, epoch = (args.source / "COMMIT").read_text().split()
     components = pinned(args.source) + in_the_jar(args.source)
+    tools = [tool("jdk", args.jdk, "jdbc")]
     for inputs in sorted(args.inputs.iterdir()):
+        tools += [tool(name, version, inputs.name) for name, version in read_packages(inputs / "compilers").items()]
         components += linked(inputs.name, inputs)
         components += [debian_component(name, version, inputs.name, "in-the-image") for name, version in sorted(read_packages(inputs / "image-packages").items())]
     components += map(artifact, sorted(args.files))
@@ -104,6 +113,7 @@ def main() -> None:
         "serialNumber": uuid.uuid5(uuid.NAMESPACE_OID, json.dumps(components)).urn,
         "metadata": {
             "timestamp": datetime.datetime.fromtimestamp(int(epoch), datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ"),
+            "tools": {"components": tools},
             "component": {"type": "application", "bom-ref": "rq", "name": "rq", "version": args.version, "properties": [{"name": "rq:commit", "value": commit}]},
         },
         "components": components,

@@ -108,7 +108,7 @@ def toolchain(work, tally):
         if message:
             tally.check(code != 0 and message in text and "docs/internals/building.md#toolchain" in text and "apt-get" not in text, f"{name}, {script}: {text}")
         else:
-            tally.check(code == 0 and "libzmq3-dev" in text and not re.search("cmake|gcc|jdk|maven", text), f"{name}, {script}: {text}")
+            tally.check(code == 0 and "libzmq3-dev" in text and not re.search("cmake|jdk|maven", text), f"{name}, {script}: {text}")
         (work / "kept").replace(work / name)
 
     system.program("old/bin/javac", "echo javac 17.0.15")

@@ -55,14 +55,18 @@ def checksums(r, work, tally):
         tally.check("Good signature" in text and "Total number processed: 1" in text, "one key signed SHA256SUMS: " + text)
     private = [path.name for path in (r.directory, *r.directory.rglob("*")) if not path.stat().st_mode & 0o004]
     tally.check(not private, "a web server cannot read %s" % private)
-    components = json.loads((r.directory / ("rq-%s.cdx.json" % v)).read_text())["components"]
+    sbom = json.loads((r.directory / ("rq-%s.cdx.json" % v)).read_text())
+    components = sbom["components"]
+    tools = {(c["properties"][0]["value"], c["name"]) for c in sbom["metadata"]["tools"]["components"] if re.fullmatch(r"[\d.]+", c["version"])}
+    compilers = {("jdbc", "jdk"), ("amd64", "gcc"), ("arm64", "gcc"), ("arm64", "clang")}
+    tally.check(tools == {c for c in compilers if c[0] in ("jdbc", *r.architectures)}, f"the SBOM's compilers: {tools}")
     files = {c["name"]: c["hashes"][0]["content"] for c in components if c["type"] == "file"}
     tally.check(files == {name: digest for name, digest in sums.items() if not name.endswith(".cdx.json")}, "the SBOM's files: %s" % files)
     for architecture in r.architectures:
         names = {c["name"] for c in components if c["type"] == "library" and (c["purl"].endswith("arch=" + architecture) or "pkg:generic" in c["purl"])}
         tally.check(names >= {"sqlite", "musl", "llhttp", "pcre2", "libzstd-dev", "libssl3", "ca-certificates"}, "the SBOM for %s: %s" % (architecture, sorted(names)))
         own = {c["name"] for c in components if c["bom-ref"].endswith("#in-the-one-file")}
-        tally.check(own == {"curl", "libssl-dev", "zlib1g-dev", "libcrypt-dev"}, "the SBOM of the one file: %s" % sorted(own))
+        tally.check(own == {"curl", "libgcc", "libssl-dev", "zlib1g-dev", "libcrypt-dev"}, "the SBOM of the one file: %s" % sorted(own))
     embedded = [(c["name"], c["licenses"][0]["expression"].split()[0]) for c in components if c["bom-ref"].endswith("#in-the-jdbc-driver")]
     tally.check(embedded == [("jackson-core", "Apache-2.0")], "the SBOM of the JDBC driver: %s" % embedded)
 

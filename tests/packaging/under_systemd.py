@@ -70,7 +70,9 @@ def old_packages(r, work):
         if not units.has_commit(RELEASED["0.4"]):
             raise Skip("this clone lacks release 0.4")
         run("bash", "-c", 'mkdir "$1" && git -C "$0" archive %s | tar -x -C "$1"' % RELEASED["0.4"], str(ROOT), str(work / "old"))
-        run(str(work / "old/packaging/build-packages"), "%s.new" % kept, env={"CC": str(ROOT / "tests/system/quick-cc")}, timeout=HOUR)
+        # With Debian's own GCC and CMake, which its script installs: it was released with those, and finds libstdc++ by GCC's version.
+        env = {"CC": str(ROOT / "tests/system/quick-cc"), "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
+        run(str(work / "old/packaging/build-packages"), "%s.new" % kept, env=env, timeout=HOUR)
         shutil.move("%s.new" % kept, kept)
     return kept
 
