@@ -43,6 +43,8 @@ def checksums(r, work, tally):
         file = r.directory / ("rqd-%s-linux-%s" % (v, architecture))
         expected |= {file.name, "rq-%s-linux-%s.tar.gz" % (v, architecture)}
         tally.check(file.read_bytes() == (r.unpack(architecture, work) / "rqd").read_bytes(), "the tarball doesn't contain " + file.name)
+        needs = run("rpm", "-qp", "--requires", str(r.directory / f"rq-server-{v}-1.{RPM_ARCHITECTURES[architecture]}.rpm"))
+        tally.check("libz.so.1" in needs and "libm.so.6" in needs, f"the {architecture} packages don't use the system's zlib and libm: {needs}")
         for package in ("rq-server", "rq-proxy"):
             expected |= {"%s_%s-1_%s.deb" % (package, v, architecture), "%s-dbgsym_%s-1_%s.ddeb" % (package, v, architecture),
                          "%s-%s-1.%s.rpm" % (package, v, RPM_ARCHITECTURES[architecture])}
