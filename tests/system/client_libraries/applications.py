@@ -38,7 +38,7 @@ QUIET = {"DO_NOT_TRACK": "1", "BETTER_AUTH_TELEMETRY": "0", "MASTRA_TELEMETRY_DI
 APPLICATIONS = {
     "better-auth": (r".*\.id|session\.token", {"account.accountId": ("user", "id"), "session.activeOrganizationId": ("organization", "id")}),
     "payload": (r".*\.(id|_uuid)", {}),
-    "mastra": ("", {}),
+    "mastra": (r"mastra_workflow_run_owners\.(ownerId|generation|updatedAt)", {}),    # a random UUID, and two clock readings
     "serverless": (r".*\.id", {}),
 }
 
