@@ -114,8 +114,6 @@ require_java() {
   return $status
 }
 
-install_java() { require_java; } # its name in tests/suites.toml
-
 as_root() {
   if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
 }

@@ -74,6 +74,7 @@ static bool is_measured(const load *l, uint64_t time_us) { return time_us >= l->
 static void add_sample(samples *s, uint64_t us) {
         if (s->count == s->capacity) {
                 s->capacity = 2 * s->capacity + 1024;
+                /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the program */
                 s->us = realloc(s->us, s->capacity * sizeof *s->us);
                 if (s->us == NULL)
                         errx(1, "out of memory");

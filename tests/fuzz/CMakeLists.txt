@@ -95,7 +95,7 @@ foreach(source convention migration_script migration_text) # rqctl has no librar
   target_sources(fuzz_rqctl_migration PRIVATE ${CMAKE_SOURCE_DIR}/services/rqctl/migrate/${source}.c)
 endforeach()
 target_include_directories(fuzz_rqctl_migration PRIVATE ${CMAKE_SOURCE_DIR}/services/rqctl)
-target_compile_options(fuzz_rqctl_migration PRIVATE -Wno-missing-field-initializers) # Clang 14, on the table of conventions
+target_compile_options(fuzz_rqctl_migration PRIVATE -Wno-missing-field-initializers) # Clang, on the table of conventions
 
 # Messages of services and members, and a node's own files.
 rq_fuzzer(ipc LINKS rq_ipc rq_log rq_proto MAX_LEN 8192 PARSERS common/ipc/ipc_frame common/ipc/ipc_link common/ipc/ipc_rqi1 common/ipc/ipc_zmtp)

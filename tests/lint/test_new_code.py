@@ -34,7 +34,7 @@ GOOD = {"c/good.c": GOOD_C, "services/good.js": 'import { count } from "./old.js
         "tests/ill_typed.js": ILL_TYPED_JS, "tests/ill_typed.py": ILL_TYPED_PY, "java/Good.java": JAVA % ("Good", "text.isEmpty()")}
 # tool: {path: (content, what the finding says)}
 BAD = {
-    "clang-tidy": {"tests/bad.c": (BAD_C, "Use of memory after it is freed"), "c/bad.h": (BAD_HEADER, "bugprone-macro-parentheses"),
+    "clang-tidy": {"tests/bad.c": (BAD_C, "Use of memory after it is released"), "c/bad.h": (BAD_HEADER, "bugprone-macro-parentheses"),
                    "c/leak.c": (GOOD_C.replace("RQ_CLEANUP(rq_freep) ", ""), "Potential leak")},
     "ESLint": {"tests/bad.js": (BAD_JS, "eqeqeq")},
     "tsc": {"services/bad.js": (ILL_TYPED_JS, "TS2322")},

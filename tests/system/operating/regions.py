@@ -115,7 +115,7 @@ def disk_writes(c):
 def missing(test):
     try:
         if test is the_walkthrough:
-            at_least(["node", "--version"], (18, 0))
+            at_least(["node", "--version"], (26, 0))
             tool("npm")
     except Skip as e:
         return str(e)

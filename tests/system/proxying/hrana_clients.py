@@ -137,7 +137,7 @@ def main():
     args = parser.parse_args()
     args.work = os.path.abspath(args.work)
     try:
-        at_least(["node", "--version"], (18, 0))
+        at_least(["node", "--version"], (26, 0))
         tool("npm")
     except Skip as e:
         return cases.main((faults_of_the_node_in_use,), Case, args, lambda test, why=str(e): why)
