@@ -50,7 +50,7 @@ if(RQ_SANITIZE)
     add_link_options(-fuse-ld=mold)
   endif()
 else()
-  add_link_options(-Wl,-z,relro,-z,now -Wl,--as-needed)
+  add_link_options(-Wl,-z,relro,-z,now -Wl,--as-needed -Wl,--build-id) # the build ID finds a program's debug symbols
 endif()
 
 find_package(Threads REQUIRED)
