@@ -262,8 +262,7 @@ static curl_off_t upload_size(FILE *upload) {
         if (fseeko(upload, 0, SEEK_END) != 0)
                 return -1;
         const curl_off_t size = ftello(upload);
-        rewind(upload);
-        return size;
+        return fseeko(upload, 0, SEEK_SET) == 0 ? size : -1;
 }
 
 static void set_method(transfer *t) {

@@ -408,7 +408,7 @@ static void read_script(load *l, const char *path) {
                 else
                         l->steps[l->step_count++] = read_step(l, line, condition);
         }
-        (void) fclose(f);
+        (void) fclose(f); /* NOLINT(clang-analyzer-unix.Malloc): conditions last until the program ends */
         if (l->step_count == 0)
                 errx(1, "%s has no statement", path);
 }

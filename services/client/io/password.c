@@ -29,7 +29,7 @@ char *password_ask(const char *question) {
         (void) fputc('\n', terminal_file);
         (void) fclose(terminal_file);
         if (size <= 0)
-                return NULL;
+                return NULL; /* NOLINT(clang-analyzer-unix.Malloc): RQ_CLEANUP frees the line */
         line[strcspn(line, "\r\n")] = '\0';
         return RQ_TAKE(line, NULL);
 }

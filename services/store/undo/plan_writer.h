@@ -16,7 +16,7 @@ typedef struct step {
 } step;
 
 /* Fills in the step that makes this change if nothing has happened since. False: it would change nothing. */
-bool step_describe(step *s, const crossing *c);
+bool step_describe(step *s, const crossing *from);
 /* False: nothing can find its row, so it is not in the draft. */
 static inline bool step_is_possible(const row_change *c) {
         return c->from.cells == NULL || c->from.has_key || c->layout->table->rowid_name != NULL;
