@@ -87,24 +87,16 @@ class Handler(BaseHTTPRequestHandler):
         self.server.with_md5 += md5 is not None
 
     def check_signature(self):
-        """Whether it is right, for a key that we know. moto decodes a slash in a query before it checks, so such a request
-        is signed anew for it."""
+        """Whether it is right, for a key that we know."""
         said = dict(word.strip().split("=", 1) for word in self.headers["Authorization"].removeprefix("AWS4-HMAC-SHA256 ").split(","))
         key, _, region, service, _ = said["Credential"].split("/")
         if key != self.server.credentials.access_key:
             return
         auth = S3SigV4Auth(self.server.credentials, service, region)
-
-        def signature(target):
-            request = AWSRequest(self.command, "http://%s%s" % (self.headers["Host"], target), {n: self.headers[n] for n in said["SignedHeaders"].split(";")})
-            request.context["timestamp"] = self.headers["x-amz-date"]
-            return auth.signature(auth.string_to_sign(request, auth.canonical_request(request)), request)
-
-        path, _, query = self.path.partition("?")
-        if signature(self.path) != said["Signature"]:
+        request = AWSRequest(self.command, "http://%s%s" % (self.headers["Host"], self.path), {n: self.headers[n] for n in said["SignedHeaders"].split(";")})
+        request.context["timestamp"] = self.headers["x-amz-date"]
+        if auth.signature(auth.string_to_sign(request, auth.canonical_request(request)), request) != said["Signature"]:
             self.server.wrong_signatures.append(self.requestline)
-        elif "%2F" in query:
-            self.headers.replace_header("Authorization", self.headers["Authorization"].replace(said["Signature"], signature(path + "?" + query.replace("%2F", "/"))))
 
     def send(self, status, headers, body, cut_after=None):
         self.wfile.write(b"HTTP/1.1 %d x\r\n" % status)
