@@ -16,7 +16,7 @@ from replication.clocks import build_clock
 from cluster_nodes import LAUNCHER, SERVICES, ask, is_split, processes, signal_all, wait_for
 from damaging import has_catalog
 from power import ForgetfulDisks
-from rqnode import HttpFailure
+from rqnode import HttpFailure, read_proc
 
 STOP_SECONDS_MAX = 4.5      # silence of a service that its watchdog bears for certain
 YEAR = 365 * 86400
@@ -41,6 +41,23 @@ def stop_once_started(node):
         return any(mask >> (signal.SIGTERM - 1) & 1 for mask in masks)
     wait_for("the start of " + node.node_id, 30, lambda: node.root.poll() is not None or handles_sigterm(), 0.005)
     return node.stop()
+
+
+def loop_seconds(proc):
+    """The CPU time of a process's main thread, or None if that has no work."""
+    now = read_proc(proc.pid)
+    with contextlib.suppress(OSError), open("/proc/%d/schedstat" % proc.pid) as f:
+        return int(f.read().split()[0]) / 1e9 if now and now.state == "R" else None
+    return None
+
+
+def let_run(procs, seconds):
+    """On a busy machine, waits longer, until each process with work has had its share. Without that, its watchdog would rightly end it."""
+    before = {proc: used for proc in procs if (used := loop_seconds(proc)) is not None}
+    time.sleep(seconds)
+    for proc, used in before.items():
+        while (now := loop_seconds(proc)) is not None and now - used < seconds / len(procs):
+            time.sleep(seconds / 5)
 
 
 class Clocks:
@@ -283,7 +300,8 @@ class Nemesis:
         quit_ = threading.Event()
 
         def stutter():
-            while not quit_.wait(0.01):
+            while not quit_.is_set():
+                let_run(procs, 0.01)
                 signal_all(procs, signal.SIGSTOP)
                 quit_.wait(asleep)
                 signal_all(procs, signal.SIGCONT)
