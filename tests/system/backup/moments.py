@@ -247,6 +247,7 @@ def a_gap_is_told(c):
         if i == 0:    # the newest entries are kept, and a copy may be as of one of them
             amid = time.time()
     c.check(node.log_says("were dropped before the continuous backup had them"), "the journal tells what is dropped")
+    c.check(node.log_says("Retrying in a few seconds"), "an upload fails")    # until then, rq-backup may still have all entries in memory
     os.unlink(c.objects)
     os.rename(c.objects + ".away", c.objects)
     c.check(node.log_says("The continuous backup has a gap"), "and that there is a gap")
