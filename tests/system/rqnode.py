@@ -302,6 +302,8 @@ def _take_port(port):
         try:
             _given_ports[port].bind("\0rq-test-port-%d" % port)
             s.bind((HOST, port))
+            # A child that another thread starts just now has this socket until its exec. That must not block the port.
+            s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             return True
         except OSError:
             return False
