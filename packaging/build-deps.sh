@@ -34,7 +34,6 @@ done
 # For ./check.
 TEST_PACKAGES=(curl openssl libcmocka-dev libsqlite3-dev mold sqlite3 zstd xz-utils bzip2 procps iproute2 strace)
 LINT_PACKAGES=(shellcheck clang-tidy-22)
-COVERAGE_PACKAGES=(gcovr)
 # For ./check --full.
 FULL_TEST_PACKAGES=(g++ valgrind php-cli mandoc zsh fish wrk clang-22 libclang-rt-22-dev llvm-22 dnsmasq-base)
 # For machines of their own under a real systemd, and the packages that are tried there.

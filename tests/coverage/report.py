@@ -31,7 +31,7 @@ def convert_counters() -> None:
 def run_gcovr(with_pages: bool) -> None:
     """An assertion's failing branch is never taken, so it is not counted."""
     PAGES.parent.mkdir(exist_ok=True)
-    subprocess.run(["gcovr", "--root", ROOT, "--object-directory", BUILD, "--filter", "(common|proto|services)/",
+    subprocess.run([BUILD / "venv/bin/gcovr", "--root", ROOT, "--object-directory", BUILD, "--filter", "(common|proto|services)/",
                     "--exclude-branches-by-pattern", r".*\brq_assert\(", "-j", str(len(os.sched_getaffinity(0))),
                     "--json-summary", SUMMARY, *(["--html-details", str(PAGES)] if with_pages else []),
                     BUILD / "common", BUILD / "proto", BUILD / "services"], cwd=ROOT, check=True)
