@@ -10,10 +10,8 @@ static rq_bytes next_word(rq_bytes *rest) {
         size_t at = sql_scan_skip_space(*rest, 0);
         while (at < rest->size && rest->data[at] == ';')
                 at = sql_scan_skip_space(*rest, at + 1);
-        const bool is_quoted = at < rest->size && sql_scan_is_quote(rest->data[at]);
-        const size_t end = is_quoted ? sql_scan_skip_quoted(*rest, at) : sql_scan_skip_word(*rest, at);
-        const rq_bytes word = rq_bytes_of(rest->data + at, end - at);
-        *rest = rq_bytes_of(rest->data + end, rest->size - end);
+        const rq_bytes word = sql_scan_name(*rest, at);
+        *rest = rq_bytes_of(word.data + word.size, rest->size - at - word.size);
         return word;
 }
 

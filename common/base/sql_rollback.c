@@ -7,10 +7,8 @@ static rq_bytes take_name(rq_bytes *rest) {
         const size_t start = sql_scan_skip_space(*rest, 0);
         if (start == rest->size)
                 return (rq_bytes) {0};
-        const size_t end = sql_scan_is_quote(rest->data[start]) ? sql_scan_skip_quoted(*rest, start)
-                                                                : sql_scan_skip_word(*rest, start);
-        const rq_bytes name = rq_bytes_of(rest->data + start, end - start);
-        *rest = rq_bytes_of(rest->data + end, rest->size - end);
+        const rq_bytes name = sql_scan_name(*rest, start);
+        *rest = rq_bytes_of(name.data + name.size, rest->size - start - name.size);
         return name;
 }
 

@@ -60,6 +60,13 @@ static inline size_t sql_scan_skip_word(rq_bytes sql, size_t at) {
         return at;
 }
 
+/* The word or quoted name at `at`. Empty if anything else is there. */
+static inline rq_bytes sql_scan_name(rq_bytes sql, size_t at) {
+        const bool is_quoted = at < sql.size && sql_scan_is_quote(sql.data[at]);
+        const size_t end = is_quoted ? sql_scan_skip_quoted(sql, at) : sql_scan_skip_word(sql, at);
+        return rq_bytes_of(sql.data + at, end - at);
+}
+
 /* Skips to the next byte that may end a statement (a semicolon or NUL), or begin a quote or a comment. */
 static inline size_t sql_scan_skip_plain(rq_bytes sql, size_t at) {
         while (at < sql.size && (sql_scan_classes[sql.data[at]] & (SQL_SCAN_QUOTE | SQL_SCAN_DELIMITER)) == 0)

@@ -157,12 +157,14 @@ static const char *add_pragma(builder *b, rq_bytes sql) {
 
 /* A BEGIN or COMMIT that lacks its semicolon must not absorb the next statement. */
 static const char *absorb(builder *b, rq_bytes sql, bool begins) {
-        size_t at = sql_scan_skip_word(sql, 0);
-        while ((at = sql_scan_skip_space(sql, at)) < sql.size && sql.data[at] != ';') {
-                const rq_bytes word = rq_bytes_of(sql.data + at, sql_scan_skip_word(sql, at) - at);
-                if (!matches(word, "@(deferred|immediate|exclusive|concurrent|transaction)"))
+        rq_bytes word = {0};
+        for (size_t at = sql_scan_skip_word(sql, 0);
+             (at = sql_scan_skip_space(sql, at)) < sql.size && sql.data[at] != ';'; at += word.size) {
+                const bool may_be_name = sql_word_is(word, "transaction");
+                word = sql_scan_name(sql, at);
+                const bool is_name = may_be_name && word.size > 0 && !sql_hides_statement(word);
+                if (!is_name && !matches(word, "@(deferred|immediate|exclusive|concurrent|transaction)"))
                         return "unexpected text after BEGIN or COMMIT. Is a semicolon missing?";
-                at += word.size;
         }
         b->leaves_wrapper |= !RQ_TAKE(b->has_control, true) && !begins;
         b->begin_offset = begins && !b->leaves_wrapper ? b->offset : SIZE_MAX;

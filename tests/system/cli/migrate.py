@@ -106,6 +106,7 @@ def files_of_tools(c):
           "2.sql": f"-- migrate:up transaction:false\r\nSELECT '\n-- migrate:down\n'; -- down\n{two[:-2]}\r\n-- migrate:down\r\n{bad}",
           "3.sql": f"-----\n-- Up\n-----\n-- Down\n{bad}"}, "1 2 3"),
         ({"1.sql": f"\ufeffBEGIN IMMEDIATE TRANSACTION;\r\n{one}END;;\n\ufeffbegin;{two}SAVEPOINT s;{bad}ROLLBACK TO s; commit -- done"}, "1"),
+        ({"1.sql": f"BEGIN TRANSACTION add_t;{one}COMMIT TRANSACTION add_t; BEGIN DEFERRED TRANSACTION \"a \"\"b\";{two}END TRANSACTION [a b]"}, "1"),
         ({"1.sql": f"PRAGMA main.journal_mode=DELETE; PRAGMA cache_size=-200; {one}CREATE TRIGGER x AFTER UPDATE ON t\nBEGIN\n"
                    "INSERT INTO t SELECT CASE WHEN 1 THEN 2 END;\nEND;\nUPDATE t SET v = v RETURNING v; PRAGMA user_version = 3; ANALYZE; PRAGMA optimize"}, "1"),
         ({"1.sql": one + "CREATE TEMP TABLE x(v); CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES('a'); PRAGMA integrity_check",
@@ -144,6 +145,7 @@ def refused_files(c):
     name, first = o.create(), {"1_a.sql": "CREATE TABLE t(v)"}
     for text, message in [("ROLLBACK;", "a migration cannot contain ROLLBACK"), ("vacuum", "VACUUM"), ("PRAGMA query_only=1", "a migration cannot"), ("BEGIN; SELECT 1;", "this BEGIN has no"),
                           ("BEGIN\nDELETE FROM t; COMMIT;", "unexpected text"), ("PRAGMA foreign_keys=OFF\nDROP TABLE t;", "invalid PRAGMA"),
+                          ("BEGIN TRANSACTION\nANALYZE; COMMIT;", "unexpected text"), ("BEGIN TRANSACTION a b; COMMIT;", "unexpected text"), ("BEGIN a; COMMIT;", "unexpected text"),
                           ("PRAGMA foreign_keys=of;", "this PRAGMA takes"), ("/* x\nDROP TABLE t;", "this quote or comment"), (".read x", "a migration cannot"),
                           ("SELECT 'é'", "the text is not UTF-8"), ("-- Down\nDROP TABLE t", "this comment may"), ("-- +goose ENVSUB ON", "environment")]:
         o.migrate(1, "2.sql:2: " + message, {**first, "2.sql": f"SELECT 1;\n{text}".encode("latin1")}, name)
