@@ -25,7 +25,7 @@
         "  rqd accept-damage           accept damaged pages, to salvage a database\n"                                  \
         "  rqd links                   create rqctl, rqsql and rq-proxy as links to rqd,\n"                            \
         "                              if it is the one file with all programs\n"                                      \
-        "  rqd help                    the same as --help\n"                                                           \
+        "  rqd help                    the same as --help, or a command's own help\n"                                  \
         "  rqd version                 the same as --version\n"
 
 /* Each command's name, its --help, and its options without and with a value: X(member, name). */

@@ -1,7 +1,8 @@
 """Writes the completions of bash, zsh and fish.
 
-All three offer the same for a command's arguments, from one table (Program.offers). Its key is the words so far,
-without options and their values, and with a trailing space: "", "node ", or "database concurrent * ".
+All three offer the same, from two tables: a command's arguments (Program.offers) and its options (Program.scopes).
+Their key is the words so far, without options and their values, and with a trailing space: "", "node ", or
+"database concurrent * ".
 """
 
 import dataclasses
@@ -47,6 +48,20 @@ class Program:
         return [f"-{option.letter}"] * bool(option.letter) + [dashes + option.name]
 
     @property
+    def valued_spellings(self) -> list[str]:
+        return [word for option in self.options if option.value for word in self.spellings(option)]
+
+    @property
+    def scopes(self) -> dict[str, list[str]]:
+        """The names of each command's own options. Longer commands come first, because the first match counts.
+
+        Options may also precede the command, so the last pattern has them all."""
+        def names(wanted: set[str]) -> list[str]:
+            return list(dict.fromkeys(option.name for option in self.declared if wanted & set(option.commands)))
+        commands = sorted(self.commands, key=lambda command: -len(command.name.split()))
+        return {f"{command.name} *": names({command.name}) for command in commands} | {"*": names({command.name for command in commands})}
+
+    @property
     def offers(self) -> dict[str, Offer]:
         """Patterns with wildcards come last, and longer ones first, because the first match counts."""
         offers: dict[str, Offer] = defaultdict(Offer)
@@ -70,7 +85,7 @@ def _description(option: Option) -> str:
 
 
 def _case_pattern(pattern: str) -> str:
-    return "*".join(f"'{part}'" for part in pattern.split("*"))
+    return "*".join(part and f"'{part}'" for part in pattern.split("*")) or "''"
 
 
 def _wrapped(words: list[str], indent: str) -> str:
@@ -99,18 +114,22 @@ _{function}() {{
 complete -F _{function} {name}
 """
 BASH_ARGUMENTS = """
-    if [[ $cur != -* ]]; then
-      local i typed=
-      for ((i = 1; i < COMP_CWORD; i++)); do
-        case ${{COMP_WORDS[i]}} in
-        {valued})
-          ((i++))
-          [[ ${{COMP_WORDS[i]}} == = ]] && ((i++)) ;;
-        = | :) ((i++)) ;; # bash has split a word here, as in HOST:PORT
-        -*) ;;
-        *) typed+="${{COMP_WORDS[i]}} " ;;
-        esac
-      done
+    local i typed=
+    for ((i = 1; i < COMP_CWORD; i++)); do
+      case ${{COMP_WORDS[i]}} in
+      {valued})
+        ((i++))
+        [[ ${{COMP_WORDS[i]}} == = ]] && ((i++)) ;;
+      = | :) ((i++)) ;; # bash has split a word here, as in HOST:PORT
+      -*) ;;
+      *) typed+="${{COMP_WORDS[i]}} " ;;
+      esac
+    done
+    if [[ $cur == -* ]]; then
+      case $typed in
+{scopes}
+      esac
+    else
       case $typed in
 {offers}
       *) how=(-W '') ;;
@@ -127,32 +146,49 @@ def _alternatives(words: list[str], indent: str) -> str:
 
 
 def bash(program: Program) -> str:
-    valued = [option for option in program.options if option.value]
     flags_by_action: dict[str, list[str]] = defaultdict(list)
-    for option in valued:
-        flags_by_action[_bash_offer(Offer(option.choices)) or BASH_VALUES[option.completion]] += program.spellings(option)
-    arguments = BASH_ARGUMENTS.format(valued=_alternatives([word for option in valued for word in program.spellings(option)], " " * 10),
+    for option in program.options:
+        if option.value:
+            flags_by_action[_bash_offer(Offer(option.choices)) or BASH_VALUES[option.completion]] += program.spellings(option)
+    scopes = (f"      {_case_pattern(pattern)}) " + f"how[1]+=' {_wrapped(['--' + name for name in names], ' ' * 8)}' " * bool(names) + ";;"
+              for pattern, names in program.scopes.items())
+    arguments = BASH_ARGUMENTS.format(valued=_alternatives(program.valued_spellings, " " * 8), scopes="\n".join(scopes),
                                       offers="\n".join(f"      {_case_pattern(pattern)}) how=({_bash_offer(offer)}) ;;" for pattern, offer in program.offers.items()))
     return BASH.format(notice=program.notice, name=program.name, function=program.name.replace("-", "_"),
                        flag="${flag/#--/-}" if program.has_single_dash else "$flag",
                        values="\n".join(f"  {_alternatives(flags, '    ')}) how=({action}) ;;" for action, flags in flags_by_action.items()),
-                       options=_wrapped([program.spellings(option)[-1] for option in program.options], "    "), arguments=arguments if program.commands else "")
+                       options=_wrapped([program.spellings(option)[-1] for option in program.options if not option.commands], "    "),
+                       arguments=arguments if program.commands else "")
 
 
 ZSH_VALUES = {"file": "_files", "directory": "_files -/", "host": "_hosts", "group": "_groups", "nothing": " "}
 ZSH_ARGUMENTS = """\
 #compdef {name}
 # zsh {notice}
-local curcontext=$curcontext state line
+local curcontext=$curcontext state line i typed= own
 typeset -A opt_args
+
+for ((i = 2; i < CURRENT; i++)); do
+  case $words[i] in
+  {valued}) ((i++)) ;;
+  -*) ;;
+  *) typed+="${{(Q)words[i]}} " ;;
+  esac
+done
+
+case $typed in
+{scopes}
+esac
+local -a scoped=(
+{scoped}
+)
 
 _arguments -C -s -S : \\
 {options} \\
+  ${{(M)scoped:#(|\\*)--(${{~own}})[=\\[]*}} \\
   '*:argument:->argument' && return
 [[ $state == argument ]] || return
 
-local word typed=
-for word in "${{(@)line[1,-2]}}"; do typed+="$word "; done
 case $typed in
 {offers}
 esac
@@ -174,19 +210,22 @@ def _zsh_option(program: Program, option: Option) -> str:
 
 
 def zsh(program: Program) -> str:
-    options = " \\\n".join(_zsh_option(program, option) for option in program.options)
+    options = " \\\n".join(_zsh_option(program, option) for option in program.options if not option.commands)
     if not program.commands:
         return f"#compdef {program.name}\n# zsh {program.notice}\n_arguments {'' if program.has_single_dash else '-s -S : '}\\\n{options}\n"
     offers = (f"{_case_pattern(pattern)}) " + "; ".join([f"compadd {' '.join(offer.words)}"] * bool(offer.words) + ["_files"] * offer.has_files) + " ;;"
               for pattern, offer in program.offers.items())
-    return ZSH_ARGUMENTS.format(name=program.name, notice=program.notice, options=options, offers="\n".join(offers))
+    return ZSH_ARGUMENTS.format(name=program.name, notice=program.notice, valued=_alternatives(program.valued_spellings, "    "),
+                                scopes="\n".join(f"{_case_pattern(pattern)}) own='{'|'.join(names)}' ;;" for pattern, names in program.scopes.items()),
+                                scoped="\n".join(_zsh_option(program, option) for option in program.options if option.commands),
+                                options=options, offers="\n".join(offers))
 
 
 FISH_VALUES = {"file": "-r -F", "directory": "-x -a '(__fish_complete_directories)'", "host": "-x -a '(__fish_print_hostnames)'",
                "group": "-x -a '(__fish_complete_groups)'", "nothing": "-x"}
 FISH_AFTER = """
-# Whether the words before the cursor, without options and their values, match the pattern.
-function __{name}_after
+# The words before the cursor, without options and their values.
+function __{name}_typed
     set --local typed ''
     set --local is_value false
     for word in (commandline -opc)[2..]
@@ -198,7 +237,17 @@ function __{name}_after
             set typed "$typed$word "
         end
     end
-    string match -q -- $argv[1] $typed
+    printf '%s\\n' $typed
+end
+
+function __{name}_after --argument-names pattern
+    string match -q -- $pattern (__{name}_typed)
+end
+
+function __{name}_takes --argument-names option
+    switch (__{name}_typed)
+{scopes}
+    end
 end
 
 """
@@ -210,15 +259,16 @@ def _fish_string(text: str) -> str:
 
 def _fish_option(program: Program, option: Option) -> str:
     parts = [f"complete -c {program.name}", option.letter and f"-s {option.letter}", f"{'-l' if program.spellings(option)[-1].startswith('--') else '-o'} {option.name}",
-             option.value and (f"-x -a '{' '.join(option.choices)}'" if option.choices else FISH_VALUES[option.completion]), f"-d {_fish_string(option.help)}"]
+             option.value and (f"-x -a '{' '.join(option.choices)}'" if option.choices else FISH_VALUES[option.completion]), f"-d {_fish_string(option.help)}",
+             f"-n '__{program.name}_takes {option.name}'" * bool(option.commands)]
     return " ".join(part for part in parts if part) + "\n"
 
 
 def fish(program: Program) -> str:
     text = f"# fish {program.notice}\ncomplete -c {program.name} -f\n" + "".join(_fish_option(program, option) for option in program.options)
     if program.commands:
-        valued = [word for option in program.options if option.value for word in program.spellings(option)]
-        text += FISH_AFTER.format(name=program.name, valued=_wrapped(valued, " " * 12).replace("\n", " \\\n"))
+        scopes = (f"        case '{pattern}'\n            {' '.join(['contains -- $option', *names])}" for pattern, names in program.scopes.items())
+        text += FISH_AFTER.format(name=program.name, valued=_wrapped(program.valued_spellings, " " * 12).replace("\n", " \\\n"), scopes="\n".join(scopes))
     for pattern, offer in program.offers.items():
         text += f"complete -c {program.name} -n '__{program.name}_after \"{pattern}\"'" + " -F" * offer.has_files + f" -a '{' '.join(offer.words)}'" * bool(offer.words) + "\n"
     return text

@@ -26,33 +26,126 @@ _rqctl() {
   --access) how=(-W 'replace skip') ;;
   --level) how=(-W 'none weak linearizable strong') ;;
   *) how=(-W '--profile --host --port --alternatives --socket --database --scheme --prefix --ca-cert --client-cert
-    --client-key --insecure --user --password-file --token-file --http-timeout --json --yes --help --version
-    --watch --secure --backup --dir --ssh --wait --replace --upgrade --program --leader --kill --replica --pod
-    --size-limit --transactions --concurrent --no-foreign-keys --owner --save-token --expires --comment --role
-    --no-password --claims --id --databases --status --dry-run --baseline --convention --placeholder
-    --out-of-order --skip --allow --jobs --sort --with-owner --before-migration --force --as-of --all
-    --with-access --access --to --list --from --cluster --object --latest --to-time --to-index
-    --extensions-path --as --table --strict --once --interval --heartbeat --name --connections --seconds
-    --rate --batch --reads --level --skewed --plot')
-    if [[ $cur != -* ]]; then
-      local i typed=
-      for ((i = 1; i < COMP_CWORD; i++)); do
-        case ${COMP_WORDS[i]} in
-        --profile | -H | --host | -p | --port | -a | --alternatives | --socket | --database | -s | --scheme | -P | \
-          --prefix | -c | --ca-cert | -d | --client-cert | -k | --client-key | -u | --user | --password-file | \
-          --token-file | -t | --http-timeout | --backup | --dir | --ssh | --wait | --program | --size-limit | \
-          --transactions | --owner | --save-token | --expires | --comment | --role | --claims | --id | \
-          --databases | --baseline | --convention | --placeholder | --skip | --allow | --jobs | --sort | \
-          --before-migration | --as-of | --access | --to | --from | --cluster | --object | --to-time | \
-          --to-index | --extensions-path | --as | --table | --interval | --heartbeat | --name | --connections \
-          | --seconds | --rate | --batch | --reads | --level | --plot)
-          ((i++))
-          [[ ${COMP_WORDS[i]} == = ]] && ((i++)) ;;
-        = | :) ((i++)) ;; # bash has split a word here, as in HOST:PORT
-        -*) ;;
-        *) typed+="${COMP_WORDS[i]} " ;;
-        esac
-      done
+    --client-key --insecure --user --password-file --token-file --http-timeout --json --yes --help --version')
+    local i typed=
+    for ((i = 1; i < COMP_CWORD; i++)); do
+      case ${COMP_WORDS[i]} in
+      --profile | -H | --host | -p | --port | -a | --alternatives | --socket | --database | -s | --scheme | -P | \
+        --prefix | -c | --ca-cert | -d | --client-cert | -k | --client-key | -u | --user | --password-file | \
+        --token-file | -t | --http-timeout | --backup | --dir | --ssh | --wait | --program | --size-limit | \
+        --transactions | --owner | --save-token | --expires | --comment | --role | --claims | --id | \
+        --databases | --baseline | --convention | --placeholder | --skip | --allow | --jobs | --sort | \
+        --before-migration | --as-of | --access | --to | --from | --cluster | --object | --to-time | \
+        --to-index | --extensions-path | --as | --table | --interval | --heartbeat | --name | --connections | \
+        --seconds | --rate | --batch | --reads | --level | --plot)
+        ((i++))
+        [[ ${COMP_WORDS[i]} == = ]] && ((i++)) ;;
+      = | :) ((i++)) ;; # bash has split a word here, as in HOST:PORT
+      -*) ;;
+      *) typed+="${COMP_WORDS[i]} " ;;
+      esac
+    done
+    if [[ $cur == -* ]]; then
+      case $typed in
+      'certificates renew '*) how[1]+=' --dir --ssh --wait' ;;
+      'node add '*) how[1]+=' --dir --replica' ;;
+      'node remove '*) ;;
+      'node promote '*) ;;
+      'node demote '*) ;;
+      'node drain '*) how[1]+=' --pod' ;;
+      'node undrain '*) ;;
+      'node rebuild '*) ;;
+      'leader transfer '*) ;;
+      'clock reset '*) ;;
+      'clock confirm '*) ;;
+      'database list '*) ;;
+      'database usage '*) how[1]+=' --databases --sort' ;;
+      'database create '*) how[1]+=' --size-limit --transactions --concurrent --no-foreign-keys --owner --save-token --expires' ;;
+      'database fork '*) how[1]+=' --size-limit --transactions --concurrent --as-of' ;;
+      'database limit '*) ;;
+      'database transactions '*) ;;
+      'database concurrent '*) ;;
+      'database read-only '*) ;;
+      'database restore '*) how[1]+=' --databases --dry-run --jobs --before-migration --force --as-of' ;;
+      'database drop '*) how[1]+=' --with-owner' ;;
+      'database undrop '*) how[1]+=' --id' ;;
+      'database purge '*) how[1]+=' --id' ;;
+      'database urls '*) how[1]+=' --databases' ;;
+      'access enable '*) ;;
+      'access disable '*) ;;
+      'access status '*) ;;
+      'access check '*) ;;
+      'access export '*) ;;
+      'access diff '*) ;;
+      'access import '*) ;;
+      'role list '*) ;;
+      'role create '*) ;;
+      'role drop '*) ;;
+      'user list '*) ;;
+      'user create '*) how[1]+=' --role --no-password' ;;
+      'user roles '*) ;;
+      'user password '*) how[1]+=' --no-password' ;;
+      'user drop '*) ;;
+      'user hash-password '*) ;;
+      'token list '*) ;;
+      'token create '*) how[1]+=' --save-token --expires --comment' ;;
+      'token revoke '*) ;;
+      'jwt-key list '*) ;;
+      'jwt-key add '*) how[1]+=' --role --claims' ;;
+      'jwt-key revoke '*) ;;
+      'jwt-key remove '*) ;;
+      'foreign-keys on '*) ;;
+      'foreign-keys off '*) ;;
+      'foreign-keys check '*) ;;
+      'backups now '*) how[1]+=' --dir --ssh' ;;
+      'backups verify '*) how[1]+=' --dir --ssh --wait --from --cluster --object' ;;
+      'backups restore '*) how[1]+=' --dir --ssh --wait --from --cluster --object --latest --to-time --to-index --extensions-path --as' ;;
+      'history on '*) ;;
+      'history off '*) ;;
+      'history forget '*) ;;
+      'mirror status '*) ;;
+      'mirror wait '*) ;;
+      'debug bundle '*) ;;
+      'status '*) how[1]+=' --watch' ;;
+      'nodes '*) ;;
+      'queries '*) ;;
+      'cancel '*) ;;
+      'consistency '*) ;;
+      'demo '*) ;;
+      'init '*) how[1]+=' --secure --backup --dir' ;;
+      'install '*) how[1]+=' --dir --ssh --wait --replace --upgrade --program' ;;
+      'start '*) how[1]+=' --dir --ssh --wait --program' ;;
+      'stop '*) how[1]+=' --dir --ssh --wait --leader --kill' ;;
+      'clock '*) ;;
+      'recover '*) ;;
+      'migrate '*) how[1]+=' --wait --no-foreign-keys --databases --status --dry-run --baseline --convention --placeholder --out-of-order
+        --skip --allow --jobs --force' ;;
+      'whoami '*) ;;
+      'grant '*) how[1]+=' --table' ;;
+      'revoke '*) how[1]+=' --table' ;;
+      'foreign-keys '*) ;;
+      'backups '*) how[1]+=' --dir --ssh --from --cluster' ;;
+      'backup '*) how[1]+=' --as-of --all --with-access' ;;
+      'dump '*) how[1]+=' --as-of' ;;
+      'load '*) how[1]+=' --all --with-access --replace --access' ;;
+      'restore '*) how[1]+=' --all --to --replace --list --from --cluster --object --latest --to-time --to-index --extensions-path' ;;
+      'snapshot '*) ;;
+      'history '*) how[1]+=' --databases --jobs --from --to' ;;
+      'undo '*) how[1]+=' --dry-run --force --from --to --table --strict' ;;
+      'mirror '*) how[1]+=' --once --replace --interval --heartbeat --name' ;;
+      'mirrors '*) ;;
+      'doctor '*) ;;
+      'logs '*) ;;
+      'bench '*) how[1]+=' --connections --seconds --rate --batch --reads --level --skewed --plot' ;;
+      *) how[1]+=' --watch --secure --backup --dir --ssh --wait --replace --upgrade --program --leader --kill --replica --pod
+        --size-limit --transactions --concurrent --no-foreign-keys --owner --save-token --expires --comment
+        --role --no-password --claims --id --databases --status --dry-run --baseline --convention
+        --placeholder --out-of-order --skip --allow --jobs --sort --with-owner --before-migration --force
+        --as-of --all --with-access --access --to --list --from --cluster --object --latest --to-time
+        --to-index --extensions-path --as --table --strict --once --interval --heartbeat --name --connections
+        --seconds --rate --batch --reads --level --skewed --plot' ;;
+      esac
+    else
       case $typed in
       '') how=(-W 'access backup backups bench cancel certificates clock consistency database debug demo doctor dump foreign-keys
         grant history init install jwt-key leader load logs migrate mirror mirrors node nodes queries recover

@@ -22,76 +22,76 @@ complete -c rqctl -s j -l json -d 'print results, and errors on stderr, as JSON'
 complete -c rqctl -l yes -d 'do not ask for confirmation'
 complete -c rqctl -s h -l help -d 'print this help'
 complete -c rqctl -s v -l version -d 'print the version'
-complete -c rqctl -l watch -d 'status: refresh every two seconds'
-complete -c rqctl -l secure -d 'init: also create an administrator, a client profile, and users for nodes and proxies'
-complete -c rqctl -l backup -r -F -d 'init: back up continuously to a directory, s3://BUCKET/PREFIX or gs://BUCKET/PREFIX, or as a backup.json says'
-complete -c rqctl -l dir -x -a '(__fish_complete_directories)' -d 'directory of the cluster\'s files'
-complete -c rqctl -l ssh -x -d 'how to log in, such as \'ssh -l ubuntu\''
-complete -c rqctl -l wait -x -d 'how long to wait for the nodes'
-complete -c rqctl -l replace -d 'install: move aside the data of any other node on those machines; load: with --with-access: overwrite an existing database that has no grants; restore: replace the node in DATA_DIR, and keep the old one; mirror: overwrite a file that is not a mirror of this cluster'
-complete -c rqctl -l upgrade -d 'install: upgrade the machines that have no package, one node at a time'
-complete -c rqctl -l program -r -F -d 'install, start: the one-file rqd for the machines'
-complete -c rqctl -l leader -d 'stop: stop the node that is the leader'
-complete -c rqctl -l kill -d 'stop: use SIGKILL, to try a failure'
-complete -c rqctl -l replica -d 'node add: a read replica; without =ADDRESS, it listens only on localhost'
-complete -c rqctl -l pod -d 'node drain: for a stopping pod: also remove its node if Kubernetes is scaling down'
-complete -c rqctl -l size-limit -x -d 'database create, database fork: refuse writes above this size, such as 2GiB'
-complete -c rqctl -l transactions -x -a 'deferred immediate concurrent' -d 'database create, database fork: deferred, immediate or concurrent'
-complete -c rqctl -l concurrent -d 'database create, database fork: the same as --transactions concurrent'
-complete -c rqctl -l no-foreign-keys -d 'database create, migrate: do not enforce foreign keys'
-complete -c rqctl -l owner -x -d 'database create: also create a user confined to it, and print a token'
-complete -c rqctl -l save-token -r -F -d 'database create, token create: write the token to a new private file instead'
-complete -c rqctl -l expires -x -d 'database create, token create: the token\'s expiry: 30d, 12h, a date, or never'
-complete -c rqctl -l comment -x -d 'token create: what the token is for'
-complete -c rqctl -l role -x -d 'user create, jwt-key add: the user\'s roles, or the key\'s one role'
-complete -c rqctl -l no-password -d 'user create, user password: the user logs in only with tokens'
-complete -c rqctl -l claims -x -d 'jwt-key add: other claims that its JWTs may have'
-complete -c rqctl -l id -x -d 'database undrop, database purge: only the dropped database with this id'
-complete -c rqctl -l databases -x -d 'all databases that match, such as \'shop-*\''
-complete -c rqctl -l status -d 'migrate: only show each database\'s version'
-complete -c rqctl -l dry-run -d 'migrate, undo, database restore: show the result, and change nothing'
-complete -c rqctl -l baseline -x -d 'migrate: adopt existing databases: only record the files up to this one'
-complete -c rqctl -l convention -x -a 'drizzle prisma diesel flyway goose dbmate atlas wrangler sqlx golang-migrate plain' -d 'migrate: read the directory as this tool does, such as prisma, or plain'
-complete -c rqctl -l placeholder -x -d 'migrate: the value of ${NAME} in the files of Flyway or goose'
-complete -c rqctl -l out-of-order -d 'migrate: also run files that sort before an applied one'
-complete -c rqctl -l skip -x -d 'migrate: record this file without running it'
-complete -c rqctl -l allow -x -d 'migrate: run this file despite a refusal that suggests this option'
-complete -c rqctl -l jobs -x -d 'migrate, database restore, history: databases at a time'
-complete -c rqctl -l sort -x -a 'name size reads writes time refusals errors' -d 'database usage: size, reads, writes, time, refusals or errors; largest first'
-complete -c rqctl -l with-owner -d 'database drop: also remove the users and roles that exist only for it, permanently'
-complete -c rqctl -l before-migration -x -d 'database restore: the state just before that migration was applied'
-complete -c rqctl -l force -d 'database restore, migrate, undo: accept an inexact restore or a loss of values, or extend a baseline'
-complete -c rqctl -l as-of -x -d 'use a past state: a request, 16:05, or -10m'
-complete -c rqctl -l all -d 'backup, load, restore: all databases and their settings, as one tar archive'
-complete -c rqctl -l with-access -d 'backup, load: one database with its settings and own users, as a tar archive'
-complete -c rqctl -l access -x -a 'replace skip' -d 'load: with --all: replace the cluster\'s users with the archive\'s, or skip those'
-complete -c rqctl -l to -x -d 'restore: write a new SQLite file instead of a data directory; history, undo: end of the range'
-complete -c rqctl -l list -d 'restore: show the clusters that have backups there'
-complete -c rqctl -l from -x -d 'the configuration file of -auto-backup or -auto-restore; history, undo: range start: a request, 16:05, or -5h'
-complete -c rqctl -l cluster -x -d 'use this cluster\'s backups; a prefix is enough'
-complete -c rqctl -l object -x -d 'restore, backups verify, backups restore: the full backup with this name'
-complete -c rqctl -l latest -d 'restore, backups restore: the newest state'
-complete -c rqctl -l to-time -x -d 'restore, backups restore: a point in time: 16:05, -10m, or 2026-01-31T12:00:00Z'
-complete -c rqctl -l to-index -x -d 'restore, backups restore: the state after this log entry'
-complete -c rqctl -l extensions-path -r -F -d 'restore, backups restore: the cluster\'s SQLite extensions'
-complete -c rqctl -l as -x -d 'backups restore: create this database, and leave the original unchanged'
-complete -c rqctl -l table -x -d 'undo, grant, revoke: only these tables'
-complete -c rqctl -l strict -d 'undo: revert everything or nothing'
-complete -c rqctl -l once -d 'mirror: exit when the file is up to date'
-complete -c rqctl -l interval -x -d 'mirror: least time between updates; more saves traffic'
-complete -c rqctl -l heartbeat -x -d 'mirror: time between requests while nothing changes, 1s to 1h'
-complete -c rqctl -l name -x -d 'mirror: how the nodes list this mirror'
-complete -c rqctl -l connections -x -d 'bench: concurrent requests'
-complete -c rqctl -l seconds -x -d 'bench: duration of each workload'
-complete -c rqctl -l rate -x -d 'bench: requests per second'
-complete -c rqctl -l batch -x -d 'bench: rows per write'
-complete -c rqctl -l reads -x -d 'bench: percentage of reads in mixed'
-complete -c rqctl -l level -x -a 'none weak linearizable strong' -d 'bench: read consistency level'
-complete -c rqctl -l skewed -d 'bench: concentrate reads on a few rows'
-complete -c rqctl -l plot -r -F -d 'bench: write the latency distribution as SVG'
+complete -c rqctl -l watch -d 'status: refresh every two seconds' -n '__rqctl_takes watch'
+complete -c rqctl -l secure -d 'init: also create an administrator, a client profile, and users for nodes and proxies' -n '__rqctl_takes secure'
+complete -c rqctl -l backup -r -F -d 'init: back up continuously to a directory, s3://BUCKET/PREFIX or gs://BUCKET/PREFIX, or as a backup.json says' -n '__rqctl_takes backup'
+complete -c rqctl -l dir -x -a '(__fish_complete_directories)' -d 'directory of the cluster\'s files' -n '__rqctl_takes dir'
+complete -c rqctl -l ssh -x -d 'how to log in, such as \'ssh -l ubuntu\'' -n '__rqctl_takes ssh'
+complete -c rqctl -l wait -x -d 'how long to wait for the nodes' -n '__rqctl_takes wait'
+complete -c rqctl -l replace -d 'install: move aside the data of any other node on those machines; load: with --with-access: overwrite an existing database that has no grants; restore: replace the node in DATA_DIR, and keep the old one; mirror: overwrite a file that is not a mirror of this cluster' -n '__rqctl_takes replace'
+complete -c rqctl -l upgrade -d 'install: upgrade the machines that have no package, one node at a time' -n '__rqctl_takes upgrade'
+complete -c rqctl -l program -r -F -d 'install, start: the one-file rqd for the machines' -n '__rqctl_takes program'
+complete -c rqctl -l leader -d 'stop: stop the node that is the leader' -n '__rqctl_takes leader'
+complete -c rqctl -l kill -d 'stop: use SIGKILL, to try a failure' -n '__rqctl_takes kill'
+complete -c rqctl -l replica -d 'node add: a read replica; without =ADDRESS, it listens only on localhost' -n '__rqctl_takes replica'
+complete -c rqctl -l pod -d 'node drain: for a stopping pod: also remove its node if Kubernetes is scaling down' -n '__rqctl_takes pod'
+complete -c rqctl -l size-limit -x -d 'database create, database fork: refuse writes above this size, such as 2GiB' -n '__rqctl_takes size-limit'
+complete -c rqctl -l transactions -x -a 'deferred immediate concurrent' -d 'database create, database fork: deferred, immediate or concurrent' -n '__rqctl_takes transactions'
+complete -c rqctl -l concurrent -d 'database create, database fork: the same as --transactions concurrent' -n '__rqctl_takes concurrent'
+complete -c rqctl -l no-foreign-keys -d 'database create, migrate: do not enforce foreign keys' -n '__rqctl_takes no-foreign-keys'
+complete -c rqctl -l owner -x -d 'database create: also create a user confined to it, and print a token' -n '__rqctl_takes owner'
+complete -c rqctl -l save-token -r -F -d 'database create, token create: write the token to a new private file instead' -n '__rqctl_takes save-token'
+complete -c rqctl -l expires -x -d 'database create, token create: the token\'s expiry: 30d, 12h, a date, or never' -n '__rqctl_takes expires'
+complete -c rqctl -l comment -x -d 'token create: what the token is for' -n '__rqctl_takes comment'
+complete -c rqctl -l role -x -d 'user create, jwt-key add: the user\'s roles, or the key\'s one role' -n '__rqctl_takes role'
+complete -c rqctl -l no-password -d 'user create, user password: the user logs in only with tokens' -n '__rqctl_takes no-password'
+complete -c rqctl -l claims -x -d 'jwt-key add: other claims that its JWTs may have' -n '__rqctl_takes claims'
+complete -c rqctl -l id -x -d 'database undrop, database purge: only the dropped database with this id' -n '__rqctl_takes id'
+complete -c rqctl -l databases -x -d 'all databases that match, such as \'shop-*\'' -n '__rqctl_takes databases'
+complete -c rqctl -l status -d 'migrate: only show each database\'s version' -n '__rqctl_takes status'
+complete -c rqctl -l dry-run -d 'migrate, undo, database restore: show the result, and change nothing' -n '__rqctl_takes dry-run'
+complete -c rqctl -l baseline -x -d 'migrate: adopt existing databases: only record the files up to this one' -n '__rqctl_takes baseline'
+complete -c rqctl -l convention -x -a 'drizzle prisma diesel flyway goose dbmate atlas wrangler sqlx golang-migrate plain' -d 'migrate: read the directory as this tool does, such as prisma, or plain' -n '__rqctl_takes convention'
+complete -c rqctl -l placeholder -x -d 'migrate: the value of ${NAME} in the files of Flyway or goose' -n '__rqctl_takes placeholder'
+complete -c rqctl -l out-of-order -d 'migrate: also run files that sort before an applied one' -n '__rqctl_takes out-of-order'
+complete -c rqctl -l skip -x -d 'migrate: record this file without running it' -n '__rqctl_takes skip'
+complete -c rqctl -l allow -x -d 'migrate: run this file despite a refusal that suggests this option' -n '__rqctl_takes allow'
+complete -c rqctl -l jobs -x -d 'migrate, database restore, history: databases at a time' -n '__rqctl_takes jobs'
+complete -c rqctl -l sort -x -a 'name size reads writes time refusals errors' -d 'database usage: size, reads, writes, time, refusals or errors; largest first' -n '__rqctl_takes sort'
+complete -c rqctl -l with-owner -d 'database drop: also remove the users and roles that exist only for it, permanently' -n '__rqctl_takes with-owner'
+complete -c rqctl -l before-migration -x -d 'database restore: the state just before that migration was applied' -n '__rqctl_takes before-migration'
+complete -c rqctl -l force -d 'database restore, migrate, undo: accept an inexact restore or a loss of values, or extend a baseline' -n '__rqctl_takes force'
+complete -c rqctl -l as-of -x -d 'use a past state: a request, 16:05, or -10m' -n '__rqctl_takes as-of'
+complete -c rqctl -l all -d 'backup, load, restore: all databases and their settings, as one tar archive' -n '__rqctl_takes all'
+complete -c rqctl -l with-access -d 'backup, load: one database with its settings and own users, as a tar archive' -n '__rqctl_takes with-access'
+complete -c rqctl -l access -x -a 'replace skip' -d 'load: with --all: replace the cluster\'s users with the archive\'s, or skip those' -n '__rqctl_takes access'
+complete -c rqctl -l to -x -d 'restore: write a new SQLite file instead of a data directory; history, undo: end of the range' -n '__rqctl_takes to'
+complete -c rqctl -l list -d 'restore: show the clusters that have backups there' -n '__rqctl_takes list'
+complete -c rqctl -l from -x -d 'the configuration file of -auto-backup or -auto-restore; history, undo: range start: a request, 16:05, or -5h' -n '__rqctl_takes from'
+complete -c rqctl -l cluster -x -d 'use this cluster\'s backups; a prefix is enough' -n '__rqctl_takes cluster'
+complete -c rqctl -l object -x -d 'restore, backups verify, backups restore: the full backup with this name' -n '__rqctl_takes object'
+complete -c rqctl -l latest -d 'restore, backups restore: the newest state' -n '__rqctl_takes latest'
+complete -c rqctl -l to-time -x -d 'restore, backups restore: a point in time: 16:05, -10m, or 2026-01-31T12:00:00Z' -n '__rqctl_takes to-time'
+complete -c rqctl -l to-index -x -d 'restore, backups restore: the state after this log entry' -n '__rqctl_takes to-index'
+complete -c rqctl -l extensions-path -r -F -d 'restore, backups restore: the cluster\'s SQLite extensions' -n '__rqctl_takes extensions-path'
+complete -c rqctl -l as -x -d 'backups restore: create this database, and leave the original unchanged' -n '__rqctl_takes as'
+complete -c rqctl -l table -x -d 'undo, grant, revoke: only these tables' -n '__rqctl_takes table'
+complete -c rqctl -l strict -d 'undo: revert everything or nothing' -n '__rqctl_takes strict'
+complete -c rqctl -l once -d 'mirror: exit when the file is up to date' -n '__rqctl_takes once'
+complete -c rqctl -l interval -x -d 'mirror: least time between updates; more saves traffic' -n '__rqctl_takes interval'
+complete -c rqctl -l heartbeat -x -d 'mirror: time between requests while nothing changes, 1s to 1h' -n '__rqctl_takes heartbeat'
+complete -c rqctl -l name -x -d 'mirror: how the nodes list this mirror' -n '__rqctl_takes name'
+complete -c rqctl -l connections -x -d 'bench: concurrent requests' -n '__rqctl_takes connections'
+complete -c rqctl -l seconds -x -d 'bench: duration of each workload' -n '__rqctl_takes seconds'
+complete -c rqctl -l rate -x -d 'bench: requests per second' -n '__rqctl_takes rate'
+complete -c rqctl -l batch -x -d 'bench: rows per write' -n '__rqctl_takes batch'
+complete -c rqctl -l reads -x -d 'bench: percentage of reads in mixed' -n '__rqctl_takes reads'
+complete -c rqctl -l level -x -a 'none weak linearizable strong' -d 'bench: read consistency level' -n '__rqctl_takes level'
+complete -c rqctl -l skewed -d 'bench: concentrate reads on a few rows' -n '__rqctl_takes skewed'
+complete -c rqctl -l plot -r -F -d 'bench: write the latency distribution as SVG' -n '__rqctl_takes plot'
 
-# Whether the words before the cursor, without options and their values, match the pattern.
-function __rqctl_after
+# The words before the cursor, without options and their values.
+function __rqctl_typed
     set --local typed ''
     set --local is_value false
     for word in (commandline -opc)[2..]
@@ -109,7 +109,196 @@ function __rqctl_after
             set typed "$typed$word "
         end
     end
-    string match -q -- $argv[1] $typed
+    printf '%s\n' $typed
+end
+
+function __rqctl_after --argument-names pattern
+    string match -q -- $pattern (__rqctl_typed)
+end
+
+function __rqctl_takes --argument-names option
+    switch (__rqctl_typed)
+        case 'certificates renew *'
+            contains -- $option dir ssh wait
+        case 'node add *'
+            contains -- $option dir replica
+        case 'node remove *'
+            contains -- $option
+        case 'node promote *'
+            contains -- $option
+        case 'node demote *'
+            contains -- $option
+        case 'node drain *'
+            contains -- $option pod
+        case 'node undrain *'
+            contains -- $option
+        case 'node rebuild *'
+            contains -- $option
+        case 'leader transfer *'
+            contains -- $option
+        case 'clock reset *'
+            contains -- $option
+        case 'clock confirm *'
+            contains -- $option
+        case 'database list *'
+            contains -- $option
+        case 'database usage *'
+            contains -- $option databases sort
+        case 'database create *'
+            contains -- $option size-limit transactions concurrent no-foreign-keys owner save-token expires
+        case 'database fork *'
+            contains -- $option size-limit transactions concurrent as-of
+        case 'database limit *'
+            contains -- $option
+        case 'database transactions *'
+            contains -- $option
+        case 'database concurrent *'
+            contains -- $option
+        case 'database read-only *'
+            contains -- $option
+        case 'database restore *'
+            contains -- $option databases dry-run jobs before-migration force as-of
+        case 'database drop *'
+            contains -- $option with-owner
+        case 'database undrop *'
+            contains -- $option id
+        case 'database purge *'
+            contains -- $option id
+        case 'database urls *'
+            contains -- $option databases
+        case 'access enable *'
+            contains -- $option
+        case 'access disable *'
+            contains -- $option
+        case 'access status *'
+            contains -- $option
+        case 'access check *'
+            contains -- $option
+        case 'access export *'
+            contains -- $option
+        case 'access diff *'
+            contains -- $option
+        case 'access import *'
+            contains -- $option
+        case 'role list *'
+            contains -- $option
+        case 'role create *'
+            contains -- $option
+        case 'role drop *'
+            contains -- $option
+        case 'user list *'
+            contains -- $option
+        case 'user create *'
+            contains -- $option role no-password
+        case 'user roles *'
+            contains -- $option
+        case 'user password *'
+            contains -- $option no-password
+        case 'user drop *'
+            contains -- $option
+        case 'user hash-password *'
+            contains -- $option
+        case 'token list *'
+            contains -- $option
+        case 'token create *'
+            contains -- $option save-token expires comment
+        case 'token revoke *'
+            contains -- $option
+        case 'jwt-key list *'
+            contains -- $option
+        case 'jwt-key add *'
+            contains -- $option role claims
+        case 'jwt-key revoke *'
+            contains -- $option
+        case 'jwt-key remove *'
+            contains -- $option
+        case 'foreign-keys on *'
+            contains -- $option
+        case 'foreign-keys off *'
+            contains -- $option
+        case 'foreign-keys check *'
+            contains -- $option
+        case 'backups now *'
+            contains -- $option dir ssh
+        case 'backups verify *'
+            contains -- $option dir ssh wait from cluster object
+        case 'backups restore *'
+            contains -- $option dir ssh wait from cluster object latest to-time to-index extensions-path as
+        case 'history on *'
+            contains -- $option
+        case 'history off *'
+            contains -- $option
+        case 'history forget *'
+            contains -- $option
+        case 'mirror status *'
+            contains -- $option
+        case 'mirror wait *'
+            contains -- $option
+        case 'debug bundle *'
+            contains -- $option
+        case 'status *'
+            contains -- $option watch
+        case 'nodes *'
+            contains -- $option
+        case 'queries *'
+            contains -- $option
+        case 'cancel *'
+            contains -- $option
+        case 'consistency *'
+            contains -- $option
+        case 'demo *'
+            contains -- $option
+        case 'init *'
+            contains -- $option secure backup dir
+        case 'install *'
+            contains -- $option dir ssh wait replace upgrade program
+        case 'start *'
+            contains -- $option dir ssh wait program
+        case 'stop *'
+            contains -- $option dir ssh wait leader kill
+        case 'clock *'
+            contains -- $option
+        case 'recover *'
+            contains -- $option
+        case 'migrate *'
+            contains -- $option wait no-foreign-keys databases status dry-run baseline convention placeholder out-of-order skip allow jobs force
+        case 'whoami *'
+            contains -- $option
+        case 'grant *'
+            contains -- $option table
+        case 'revoke *'
+            contains -- $option table
+        case 'foreign-keys *'
+            contains -- $option
+        case 'backups *'
+            contains -- $option dir ssh from cluster
+        case 'backup *'
+            contains -- $option as-of all with-access
+        case 'dump *'
+            contains -- $option as-of
+        case 'load *'
+            contains -- $option all with-access replace access
+        case 'restore *'
+            contains -- $option all to replace list from cluster object latest to-time to-index extensions-path
+        case 'snapshot *'
+            contains -- $option
+        case 'history *'
+            contains -- $option databases jobs from to
+        case 'undo *'
+            contains -- $option dry-run force from to table strict
+        case 'mirror *'
+            contains -- $option once replace interval heartbeat name
+        case 'mirrors *'
+            contains -- $option
+        case 'doctor *'
+            contains -- $option
+        case 'logs *'
+            contains -- $option
+        case 'bench *'
+            contains -- $option connections seconds rate batch reads level skewed plot
+        case '*'
+            contains -- $option watch secure backup dir ssh wait replace upgrade program leader kill replica pod size-limit transactions concurrent no-foreign-keys owner save-token expires comment role no-password claims id databases status dry-run baseline convention placeholder out-of-order skip allow jobs sort with-owner before-migration force as-of all with-access access to list from cluster object latest to-time to-index extensions-path as table strict once interval heartbeat name connections seconds rate batch reads level skewed plot
+    end
 end
 
 complete -c rqctl -n '__rqctl_after ""' -a 'access backup backups bench cancel certificates clock consistency database debug demo doctor dump foreign-keys grant history init install jwt-key leader load logs migrate mirror mirrors node nodes queries recover restore revoke role snapshot start status stop token undo user whoami'

@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/edit_distance.h"
 #include "config/admin_files.h"
+#include "config/catalog.h"
 #include "config/last_run.h"
 #include "io/checks.h"
 #include "io/print.h"
@@ -77,6 +79,22 @@ static void take_wishes(int *argc, char **argv, wishes *w) {
         *w = (wishes) { .json = values[OPTION_JSON] != NULL, .quick = values[OPTION_QUICK] != NULL, .help = help,
                         .credentials = values[OPTION_CREDENTIALS], .ca = values[OPTION_CA_CERT],
                         .cert = values[OPTION_CLIENT_CERT], .key = values[OPTION_CLIENT_KEY] };
+}
+
+/* Among the words that are left for the node's flags, finds an own option that is mistyped or lacks its value.
+ * Returns OPTION_COUNT if there is none. */
+static option_id find_meant_option(char *const *words) {
+        for (; *words != NULL; words++) {
+                const char *text = *words + strspn(*words, "-");
+                const rq_bytes name = rq_bytes_of(text, strcspn(text, "="));
+                size_t distance;
+                if (text == *words || rq_flag_find(name) < rq_flag_count())
+                        continue;
+                for (option_id id = 0; id < OPTION_COUNT; id++)
+                        if (rq_is_mistyped(name, rq_bytes_text(options[id].name), &distance))
+                                return id;
+        }
+        return OPTION_COUNT;
 }
 
 static void print_help(void) {
@@ -230,7 +248,11 @@ static bool configure(int argc, char ***argv_place, findings *f, rq_config **ret
         finding *found = findings_add(f, "config", r == RQ_ECONFIG ? CRITICAL_AS(config_invalid) : FINDING_UNKNOWN,
                                       "%.*s", r == RQ_ECONFIG ? (int) problem.size : (int) strlen(rq_err_text(r)),
                                       r == RQ_ECONFIG ? (const char *) problem.data : rq_err_text(r));
-        if (nothing_said && is_lost)
+        const option_id meant = find_meant_option(*argv_place + 1);
+        if (meant < OPTION_COUNT)
+                finding_remedy(found, "did you mean --%s%s%s? See rqd doctor --help", options[meant].name,
+                               options[meant].value_name[0] != '\0' ? " " : "", options[meant].value_name);
+        else if (nothing_said && is_lost)
                 finding_remedy(found, "restore the file: it defines access control for the data in /var/lib/rq");
         else if (r == RQ_ECONFIG && argc > 1)
                 finding_remedy(found, "correct the flags or the configuration file: a node can't start with them");

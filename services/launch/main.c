@@ -134,15 +134,15 @@ static int run(const rq_config *config, char **argv) {
         return r == RQ_OK ? supervisor_run(s) : RQ_EXIT_FAILURE;
 }
 
-static bool is_help(const char *word) {
-        return word != NULL && (strcmp(word, "--help") == 0 || strcmp(word, "-help") == 0 || strcmp(word, "-h") == 0);
-}
-
 /* Older versions have no such command, so "rqd links" still runs the node in a directory of that name. */
 static bool is_links_command(int argc, char **argv) {
-        if (argc < 2 || argc > 3 || strcmp(argv[1], RQD_LINKS) != 0)
-                return false;
-        return argc == 2 ? !is_folder(RQD_LINKS) : argv[2][0] != '-' || is_help(argv[2]);
+        return argc > 1 && strcmp(argv[1], RQD_LINKS) == 0 && (argc > 2 || !is_folder(RQD_LINKS));
+}
+
+static bool has_own_help(const char *word) {
+        const char *advice;
+        const command_kind kind = command_of(word, &advice);
+        return (kind != COMMAND_NONE && kind <= COMMAND_BACKUP) || strcmp(word, RQD_LINKS) == 0;
 }
 
 int main(int argc, char **argv) {
@@ -153,8 +153,10 @@ int main(int argc, char **argv) {
 
         if (!rq_program_standard_files())
                 return RQ_EXIT_FAILURE;
+        if (argc == 3 && strcmp(argv[1], "help") == 0 && has_own_help(argv[2]))
+                argv[1] = RQ_TAKE(argv[2], help);
         if (is_links_command(argc, argv))
-                return is_help(argv[2]) ? links_help() : links_command(argv[2]);
+                return links_command(argv + 2);
         command_kind kind = argc > 1 && argv[1][0] != '-' ? command_of(argv[1], &advice) : COMMAND_NONE;
         if (kind > COMMAND_BACKUP && is_folder(argv[1]))
                 kind = COMMAND_NONE;

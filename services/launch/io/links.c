@@ -53,7 +53,7 @@ static bool create_links(int directory_fd, const char *directory, const char *fi
         return true;
 }
 
-int links_command(const char *directory) {
+static int link_programs(const char *directory) {
         char file[PATH_MAX] = "", own_directory[PATH_MAX];
         if (!rq_is_one_file()) {
                 (void) fputs("rqd links: this installation has separate programs, and needs no links. "
@@ -82,7 +82,19 @@ int links_command(const char *directory) {
         return RQ_EXIT_OK;
 }
 
-int links_help(void) {
-        (void) fputs(RQD_LINKS_USAGE, stdout);
-        return RQ_EXIT_OK;
+static bool is_help(const char *word) {
+        return strcmp(word, "--help") == 0 || strcmp(word, "-help") == 0 || strcmp(word, "-h") == 0;
+}
+
+int links_command(char *const *words) {
+        for (char *const *word = words; *word != NULL; word++) {
+                if (is_help(*word))
+                        return fputs(RQD_LINKS_USAGE, stdout) < 0 ? RQ_EXIT_FAILURE : RQ_EXIT_OK;
+                if (word > words || **word == '-') {
+                        (void) fprintf(stderr, "rqd links: %s %s\n\n" RQD_LINKS_USAGE,
+                                       **word == '-' ? "unknown option" : "unexpected argument", *word);
+                        return RQ_EXIT_CONFIG;
+                }
+        }
+        return link_programs(words[0]);
 }

@@ -2,9 +2,8 @@
 #ifndef LAUNCH_LINKS_H
 #define LAUNCH_LINKS_H
 
-/* directory: NULL for that of the file. Replaces nothing, and creates no link if one of the names belongs to another
- * file. Reports what it did or why it failed, and returns the exit code. */
-int links_command(const char *directory);
-int links_help(void);
+/* words: those after "links", up to a NULL. Replaces nothing, and creates no link if one of the names belongs to
+ * another file. Reports what it did or why it failed, and returns the exit code. */
+int links_command(char *const *words);
 
 #endif

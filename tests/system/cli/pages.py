@@ -55,6 +55,11 @@ def check_short_help(t, build):
         done = subprocess.run([rqd, command, "--help"], capture_output=True, text=True, check=False)
         t.check("\n  rqd %s " % command in shown, "rqd --help lists %s" % command)
         t.check(done.returncode == 0 and done.stdout.startswith("Usage: rqd " + command) and max(map(len, done.stdout.splitlines())) <= 80, "rqd %s --help: %s" % (command, done))
+        t.check(subprocess.run([rqd, "help", command], capture_output=True, text=True, check=False).stdout == done.stdout, "rqd help %s" % command)
+    for line, code, wanted in (("help other", 0, "Usage: rqd [flags]"), ("links --foo", 78, "unknown option --foo"), ("links a b", 78, "unexpected argument b"),
+                               ("doctor --jsn", 2, "did you mean --json?"), ("doctor --credentials", 2, "did you mean --credentials FILE?")):
+        done = subprocess.run([rqd, *line.split()], capture_output=True, text=True, check=False)
+        t.check(done.returncode == code and wanted in done.stdout + done.stderr, "rqd %s: %s" % (line, done))
 
 
 def check_rqd_commands(t, build):
@@ -228,6 +233,14 @@ OFFERS = [
     ("rqctl init --dir ", {"data"}),
     ("rqctl -c ", FILES),
     ("rqctl undo --stri", {"--strict"}),
+    ("rqctl status --w", {"--watch"}),
+    ("rqctl -H db1:4001 node drain n1 --po", {"--pod", "--port"}),
+    ("rqctl -H db1:4001 node undrain n1 --po", {"--port"}),
+    ("rqctl whoami --w", set()),
+    ("rqctl mirror shop.db --on", {"--once"}),
+    ("rqctl mirror status --on", set()),
+    ("rqctl migrate --al", {"--allow", "--alternatives"}),
+    ("rqctl --wa", {"--wait", "--watch"}),
     ("rqsql -m ta", {"table", "tabs"}),
     ("rqsql --init ", FILES),
     ("rqsql --branch ", {"new"}),
@@ -271,9 +284,10 @@ def offers_of_fish(lines, folder, build):
 
 def offers_of_zsh(lines, folder, build):
     """Zsh completes only on a terminal. A widget inserts all matches into the line, and the program is a function that prints it."""
-    setup = ("fpath=(%s %s/completion $fpath); autoload -Uz compinit; compinit -u -D; zstyle ':completion:*' insert true; "
+    # The build comes first, or zsh would take the template _rqd.in for rqd's completion.
+    setup = ("fpath=(%s/completion %s $fpath); autoload -Uz compinit; compinit -u -D; zstyle ':completion:*' insert true; "
              "all() { _main_complete; compstate[insert]=all }; zle -C all complete-word all; bindkey '^I' all; "
-             "rqd rqctl rqsql rq-proxy() { print -r -- GOT''TEN $* >>../offers }\n" % (COMPLETIONS, build))
+             "rqd rqctl rqsql rq-proxy() { print -r -- GOT''TEN $* >>../offers }\n" % (build, COMPLETIONS))
     with open(os.path.join(folder, "../.zshrc"), "w") as f:
         f.write(setup)
     main, terminal = pty.openpty()
@@ -291,7 +305,8 @@ def offers_of_zsh(lines, folder, build):
     os.close(main)
     with open(os.path.join(folder, "../offers")) as f:
         for line, got in zip(lines, f):
-            yield [word.split("=")[-1].rstrip("/") for word in got.split()[len(line.split(" ")) - 1:]]
+            words = got.split()[len(line.split(" ")) - 1:]
+            yield [] if words == line.split(" ")[-1:] else [word.split("=")[-1].rstrip("/") for word in words]  # without a match, the word stays
 
 
 def check_offers(t, build, folder):
