@@ -390,7 +390,7 @@ static void test_a_service_of_version_0_1(void **state) {
         }
         (void) close(listener);
         open_server(w);
-        TURN_UNTIL(w, w->server.ups == 2); /* and after its upgrade it speaks ZeroMQ */
+        TURN_UNTIL(w, w->server.ups == 2 && w->client.ups == 5); /* and after its upgrade it speaks ZeroMQ */
         assert_int_equal(
                 ipc_link_send(w->client.link, IPC_PROPOSE, w->server.next_id, rq_bytes_text("abc"), (rq_bytes) { 0 }),
                 RQ_OK);
