@@ -44,7 +44,7 @@ def presets_run_the_tiers(work, tally):
     quick = listed(work, "--test-dir", "build", "-L", "quick")
     tally.check("unit tests" in quick and CHEAP_SUITE not in quick, "the label quick selects %s" % list(quick))
     output = call(work, "ctest", "--preset", "default", "-V", "-R", CHEAP_SUITE)
-    tally.check(" passed, 0 failed" in output and "0 tests failed out of 1" in output, "one suite: " + output)
+    tally.check(" passed, 0 failed" in output and "100% tests passed out of 1\n" in output, "one suite: " + output)
 
 
 def tests_are_built_on_request(work, tally):
