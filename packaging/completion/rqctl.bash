@@ -130,7 +130,7 @@ _rqctl() {
       'load '*) how[1]+=' --all --with-access --replace --access' ;;
       'restore '*) how[1]+=' --all --to --replace --list --from --cluster --object --latest --to-time --to-index --extensions-path' ;;
       'snapshot '*) ;;
-      'history '*) how[1]+=' --databases --jobs --from --to' ;;
+      'history '*) how[1]+=' --databases --jobs --from --to --table' ;;
       'undo '*) how[1]+=' --dry-run --force --from --to --table --strict' ;;
       'mirror '*) how[1]+=' --once --replace --interval --heartbeat --name' ;;
       'mirrors '*) ;;

@@ -75,7 +75,7 @@ complete -c rqctl -l to-time -x -d 'restore, backups restore: a point in time: 1
 complete -c rqctl -l to-index -x -d 'restore, backups restore: the state after this log entry' -n '__rqctl_takes to-index'
 complete -c rqctl -l extensions-path -r -F -d 'restore, backups restore: the cluster\'s SQLite extensions' -n '__rqctl_takes extensions-path'
 complete -c rqctl -l as -x -d 'backups restore: create this database, and leave the original unchanged' -n '__rqctl_takes as'
-complete -c rqctl -l table -x -d 'undo, grant, revoke: only these tables' -n '__rqctl_takes table'
+complete -c rqctl -l table -x -d 'only these tables' -n '__rqctl_takes table'
 complete -c rqctl -l strict -d 'undo: revert everything or nothing' -n '__rqctl_takes strict'
 complete -c rqctl -l once -d 'mirror: exit when the file is up to date' -n '__rqctl_takes once'
 complete -c rqctl -l interval -x -d 'mirror: least time between updates; more saves traffic' -n '__rqctl_takes interval'
@@ -283,7 +283,7 @@ function __rqctl_takes --argument-names option
         case 'snapshot *'
             contains -- $option
         case 'history *'
-            contains -- $option databases jobs from to
+            contains -- $option databases jobs from to table
         case 'undo *'
             contains -- $option dry-run force from to table strict
         case 'mirror *'

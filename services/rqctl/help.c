@@ -39,16 +39,20 @@ static void print_general_options(const control_task *task) {
                         option_print_help(row);
 }
 
+static void print_command(const control_task *task) {
+        char call[64];
+        (void) snprintf(call, sizeof call, "  %s %s", task->name, task->arguments);
+        if (task->help != NULL)
+                text_put_entry(stdout, call, task->help);
+}
+
 void help_print(void) {
         (void) puts("Usage: rqctl [options] COMMAND [ARGUMENTS]\n\n"
                     "Administers an rq cluster. rqctl COMMAND --help describes one command.");
         for (const control_task *c = task_table; c->name != NULL; c++) {
-                char call[64];
                 if (c->group != NULL)
                         (void) printf("\n%s:\n", c->group);
-                (void) snprintf(call, sizeof call, "  %s %s", c->name, c->arguments);
-                if (c->help != NULL)
-                        text_put_entry(stdout, call, c->help);
+                print_command(c);
         }
         (void) puts("\nGeneral options:");
         print_general_options(NULL);
@@ -58,13 +62,28 @@ void help_print(void) {
         for (const option_row *row = option_table; row->name != NULL; row++) {
                 if (row->tasks == NULL || is_repeated(row))
                         continue;
-                if (strcmp(option_list_tasks("Options for", row, heading), last_heading) != 0)
+                if (strcmp(option_list_tasks("Options for", row->tasks, heading), last_heading) != 0)
                         print_heading(heading);
                 memcpy(last_heading, heading, sizeof heading);
                 option_print_help(row);
         }
         (void) puts("\n$RQLITE_HOST (http://HOST:PORT) applies if none of -H, -p and -s is given.\n\n"
                     "Exit status: 0 success, 1 a failure or a problem in the cluster, 2 wrong usage.");
+}
+
+bool help_print_subcommands(const char *word) {
+        bool has_any = false;
+        for (const control_task *c = task_table; c->name != NULL; c++) {
+                if (task_subcommand(c, word) == NULL)
+                        continue;
+                if (!has_any)
+                        (void) printf("Usage: rqctl [options] %s SUBCOMMAND [ARGUMENTS]\n\n", word);
+                has_any = true;
+                print_command(c);
+        }
+        if (has_any)
+                (void) printf("\nrqctl %s SUBCOMMAND --help describes one of them.\n", word);
+        return has_any;
 }
 
 void help_print_task(const control_task *task) {

@@ -27,7 +27,7 @@ static int show_help(int count, char **words) {
         const control_task *task = task_named(count, words, &name_words);
         if (task != NULL)
                 help_print_task(task);
-        else
+        else if (count == 0 || !help_print_subcommands(words[0]))
                 help_print();
         return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

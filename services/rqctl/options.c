@@ -18,8 +18,7 @@ bool option_applies_to(const option_row *row, const control_task *task) {
         return false;
 }
 
-const char *option_list_tasks(const char *prefix, const option_row *row, char text[static OPTION_TEXT_BYTES]) {
-        const char *const *tasks = row->tasks;
+const char *option_list_tasks(const char *prefix, const char *const *tasks, char text[static OPTION_TEXT_BYTES]) {
         rq_assert(tasks != NULL);
         (void) snprintf(text, OPTION_TEXT_BYTES, "%s %s", prefix, tasks[0]);
         for (size_t i = 1; tasks[i] != NULL; i++)
@@ -254,13 +253,22 @@ static bool takes_option(const control_task *task, int id) {
         return false;
 }
 
-const char *options_misplaced(const control *c, const control_task *task, char text[static OPTION_TEXT_BYTES]) {
+/* An option with several meanings has a row for each. first: the first of them. */
+static const char *name_its_tasks(const option_row *first, char text[static OPTION_TEXT_BYTES]) {
+        enum { TASKS_MAX = 32 };
+        const char *tasks[TASKS_MAX + 1] = {0};
         char prefix[48];
-        for (const option_row *row = option_table; row->name != NULL; row++) {
-                if (!c->has_option[row->id] || takes_option(task, row->id))
-                        continue;
-                (void) snprintf(prefix, sizeof prefix, "--%s applies only to", row->name);
-                return option_list_tasks(prefix, row, text);
-        }
+        size_t count = 0;
+        for (const option_row *row = first; row->name != NULL; row++)
+                for (size_t i = 0; row->id == first->id && row->tasks[i] != NULL && count < TASKS_MAX; i++)
+                        tasks[count++] = row->tasks[i];
+        (void) snprintf(prefix, sizeof prefix, "--%s applies only to", first->name);
+        return option_list_tasks(prefix, tasks, text);
+}
+
+const char *options_misplaced(const control *c, const control_task *task, char text[static OPTION_TEXT_BYTES]) {
+        for (const option_row *row = option_table; row->name != NULL; row++)
+                if (c->has_option[row->id] && !takes_option(task, row->id))
+                        return name_its_tasks(row, text);
         return NULL;
 }

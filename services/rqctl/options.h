@@ -12,8 +12,8 @@ extern const option_row option_table[];
 /* Whether the row lists the task. */
 bool option_applies_to(const option_row *row, const control_task *task);
 
-/* Returns text, filled with the prefix and the tasks of a row as "a, b and c". */
-const char *option_list_tasks(const char *prefix, const option_row *row, char text[static OPTION_TEXT_BYTES]);
+/* Returns text, filled with the prefix and the tasks, up to a NULL, as "a, b and c". */
+const char *option_list_tasks(const char *prefix, const char *const *tasks, char text[static OPTION_TEXT_BYTES]);
 
 /* Sets the defaults in c, and then the options. c borrows argv, whose other words then begin at optind. --version exits
  * the program. Errors: RQ_EINVAL, after a message. */

@@ -9,8 +9,7 @@
 
 static bool is_same(const char *a, const char *b) { return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0; }
 
-/* The second word of a task's name if its first is word; otherwise NULL. */
-static const char *subcommand_of(const control_task *c, const char *word) {
+const char *task_subcommand(const control_task *c, const char *word) {
         const size_t size = strlen(word);
         return strncmp(c->name, word, size) == 0 && c->name[size] == ' ' ? c->name + size + 1 : NULL;
 }
@@ -18,7 +17,7 @@ static const char *subcommand_of(const control_task *c, const char *word) {
 const control_task *task_named(int count, char **words, int *ret_words) {
         for (*ret_words = count < 2 ? count : 2; *ret_words > 0; --*ret_words)
                 for (const control_task *c = task_table; c->name != NULL; c++)
-                        if (*ret_words == 2 ? is_same(subcommand_of(c, words[0]), words[1])
+                        if (*ret_words == 2 ? is_same(task_subcommand(c, words[0]), words[1])
                                             : is_same(c->name, words[0]) && strchr(c->name, ' ') == NULL)
                                 return c;
         return NULL;
@@ -46,7 +45,7 @@ static void refuse_command(const session *s, int count, char **words) {
         RQ_CLEANUP(rq_buf_done) rq_buf list = {0};
         suggestion close = { .typed = count > 1 ? words[1] : "" };
         for (const control_task *c = task_table; c->name != NULL; c++) {
-                const char *subcommand = subcommand_of(c, words[0]);
+                const char *subcommand = task_subcommand(c, words[0]);
                 if (subcommand == NULL)
                         continue;
                 (void) rq_buf_printf(&list, "%s%s", list.size > 0 ? ", " : "", subcommand);

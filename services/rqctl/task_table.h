@@ -24,6 +24,9 @@ typedef struct control_task {
 /* Generated from commands.toml, in the order of the help. The last row has no name. */
 extern const control_task task_table[];
 
+/* The second word of a task's name if its first is word; otherwise NULL. */
+const char *task_subcommand(const control_task *c, const char *word);
+
 /* Returns the task whose name begins the words, or NULL. *ret_words: the words in its name; two win over one. */
 const control_task *task_named(int count, char **words, int *ret_words);
 

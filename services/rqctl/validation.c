@@ -50,16 +50,13 @@ static const char *conflicting_options(const control *c, const control_task *tas
         if (c->all && c->s.http.database.name[0] != '\0' && !c->s.database_is_implied)
                 return "--all covers every database, so it takes neither --database nor a URL with /databases/NAME. "
                        "For one database with its users, pass --with-access instead";
-        if ((c->from != NULL || c->to != NULL) && task->run == control_migrate)
-                return "migrate takes neither --from nor --to: it applies all missing files";
         if (c->databases.force && task->run == control_migrate && c->migrate.mode != MIGRATE_BASELINE)
                 return "migrate takes --force only with --baseline";
         if (c->s.cluster_dir != NULL && c->s.http.local_socket != NULL && access(c->folder, F_OK) < 0 &&
             task->run != control_init && task->run != control_add && task->run != control_install &&
             task->run != control_renew && task->run != control_start && task->run != control_stop)
                 return "--dir names a directory that does not exist";
-        return selection_conflict(&c->s, c->fleet.patterns) ?: control_misused_access_option(c, task->run)
-                       ?: control_misused_backups_option(c, task->run);
+        return selection_conflict(&c->s, c->fleet.patterns) ?: control_misused_access_option(c, task->run);
 }
 
 /* Whether the task works without the chosen database, and the choice cannot mislead. An owner knows only its URL. */
@@ -84,8 +81,8 @@ bool check_usage(const control *c, const control_task *task, const char *argumen
                 session_usage_error(&c->s, "%s has no --json: %s", task->name, task->no_json);
                 return false;
         }
-        const char *problem =
-                missing_option(c, task, argument) ?: options_misplaced(c, task, text) ?: conflicting_options(c, task);
+        const char *problem = missing_option(c, task, argument) ?: control_misused_backups_option(c, task->run)
+                                      ?: options_misplaced(c, task, text) ?: conflicting_options(c, task);
         if (problem != NULL) {
                 session_usage_error(&c->s, "%s", problem);
                 return false;

@@ -14,8 +14,6 @@ const char *control_misused_access_option(const control *c, control_run run) {
                 return "--save-token needs --owner USER, whose token it saves";
         if (a->token_file != NULL && c->s.style.form == ROWS_JSON)
                 return "pass either --save-token, or --json, which prints the token";
-        if (c->tables != NULL && (a->owner != NULL || a->roles != NULL || a->expires != NULL))
-                return "--table applies only to grant, revoke and undo";
         if (a->repeats_list && (grants || a->roles != NULL))
                 return "give --role, --claims or --table only once, with commas between the names";
         if (run == control_token_create && a->expires == NULL)

@@ -76,6 +76,10 @@ def roles(c):
     t.expect(2, "only once", "revoke app select --database shop --table a --table b")
     t.expect(2, "neither --database", "user create bob --role app --database shop")
     t.expect(2, "--table applies only", "token create bob --expires 1d --table a")
+    for words in ("database restore shop --as-of -1s --yes --table a", "dump - --table a", "mirror --once copy.db --table a"):
+        t.expect(2, "--table applies only to history, undo, grant and revoke", words)
+    t.expect(2, "--to applies only to restore, history and undo", "history forget --yes --to -1h")
+    t.expect(2, "--from applies only", "history forget --yes --from -1h")
     t.expect(2, "--expires applies only", "user create bob --expires 1d")
     t.expect(2, "--role applies only", "token create bob --expires 1d --role app")
     t.expect(2, "--owner applies only", "database fork shop copy --owner x")

@@ -105,6 +105,8 @@ def check_control(t, build):
     t.check(len(commands) > 10, "rqctl --help lists commands: %s" % commands)
     for command in commands:
         t.check(re.search(r"^\.It Cm %s\b" % command, page, re.M), "rqctl.1 has %s" % command)
+    group = subprocess.run([os.path.join(build, "bin", "rqctl"), "help", "database"], capture_output=True, text=True, check=False).stdout
+    t.check(re.findall(r"^  ([a-z]+(?: [a-z-]+)?) ", group, re.M) == [c for c in commands if c.startswith("database ")], "rqctl help database: %s" % group)
     wanted = set(re.findall(r"--([a-z][a-z-]*)", shown))
     for name in ("rqctl.bash", "_rqctl"):
         with open(os.path.join(root, "packaging/completion", name)) as f:
