@@ -152,6 +152,8 @@ bool sql_hides_statement(rq_bytes rest) {
                                          (sql_word_is(before, "transaction") && !sql_word_is(token, "commit"));
                 if (begins_statement(token) && !(may_be_last && is_statement_end(rest, at)))
                         return true;
+                if (sql_word_is(before, "and") && sql_word_is(token, "chain")) /* it implies a BEGIN */
+                        return true;
                 const bool is_shell_command = token.data[0] == '.' || token.data[0] == '\\';
                 if (begins_item && !is_transaction_word(token) && (is_shell_command || ++unknown_items > 1))
                         return true;

@@ -35,7 +35,8 @@ static inline bool sql_split_is_open(const sql_split *s) { return sql_split_has_
 
 /* Whether a semicolon is missing, as in BEGIN INSERT INTO t VALUES(1). rest: follows the first word of a statement that
  * rq runs without SQLite, such as BEGIN. Such a text must go to SQLite, which rejects it. Released versions ignore
- * any extra text, so one unknown word doesn't count, nor do the words of other databases, as in COMMIT AND NO CHAIN. */
+ * any extra text, so one unknown word doesn't count, nor do the words of other databases, as in COMMIT AND NO CHAIN.
+ * COMMIT AND CHAIN does: the writes after it would be outside of a transaction. */
 bool sql_hides_statement(rq_bytes rest);
 
 #endif

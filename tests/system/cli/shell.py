@@ -167,7 +167,8 @@ def transactions(t, s):
     code, out, err = s.run("BEGIN;\nINSERT INTO tx VALUES(7);\n")
     t.check(code == 1 and "no COMMIT" in err and s.run("SELECT count(*) AS n FROM tx", "-m", "csv")[1] == "n\n1\n", "without COMMIT nothing is done: %d %r" % (code, err))
     for text in ("BEGIN\nDELETE FROM tx;\nCOMMIT;\n", "BEGIN;\nCOMMIT\nDELETE FROM tx;\n", "BEGIN;\nCOMMIT\nDELETE FROM tx;\nCOMMIT;\n", "BEGIN;\nCOMMIT\n.read x.sql\n",
-                 "BEGIN;\nCOMMIT\nUPDTE tx SET a=2;\n", "BEGIN;\nCOMMIT\nBEGIN;\nROLLBACK;\n", "PRAGMA foreign_keys=OFF\nBEGIN;\nDELETE FROM tx;\nCOMMIT;\n"):
+                 "BEGIN;\nCOMMIT\nUPDTE tx SET a=2;\n", "BEGIN;\nCOMMIT\nBEGIN;\nROLLBACK;\n", "PRAGMA foreign_keys=OFF\nBEGIN;\nDELETE FROM tx;\nCOMMIT;\n",
+                 "BEGIN;\nCOMMIT AND CHAIN;\nDELETE FROM tx;\nROLLBACK;\n"):
         code, out, err = s.run(text)
         t.check(code == 1 and "semicolon missing" in err and s.run("SELECT count(*) AS n FROM tx", "-m", "csv")[1] == "n\n1\n",
                 "a missing semicolon hides no statement: %r %d %r" % (text, code, err))

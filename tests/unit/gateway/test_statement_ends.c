@@ -141,7 +141,8 @@ static void test_a_missing_semicolon_hides_no_statement(void **state) {
         }
         static const char *const malformed[] = { "BEGIN TRANSACTION COMMIT", "COMMIT\nUPDTE t SET a=2", "END\n.dump",
                                                  "BEGIN TRANSACTION\n.read x", "ROLLBACK\n\\copy t from x",
-                                                 "SAVEPOINT a TRUNCATE TABLE t" };
+                                                 "SAVEPOINT a TRUNCATE TABLE t", "COMMIT AND CHAIN",
+                                                 "end work and/**/chain;", "ROLLBACK AND CHAIN" };
         for (size_t i = 0; i < COUNT(malformed); i++)
                 assert_int_equal(sql_move_of(rq_bytes_text(malformed[i]), &name), SQL_STAYS);
         assert_int_equal(sql_move_of(rq_bytes_text("BEGIN TRAN 'a''b' READ WRITE, NOT DEFERRABLE"), &name), SQL_BEGIN);
