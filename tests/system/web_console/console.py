@@ -7,7 +7,6 @@ import base64
 import hashlib
 import json
 import os
-import shutil
 import sqlite3
 import subprocess
 import re
@@ -15,7 +14,9 @@ import sys
 import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lint"))
 import guide_form
+import node_tools
 from cases import HERE, arguments, main
 from web_console.console_access import access_management, activity_through_rq_proxy, database_owner, mirrors, new_owner, restricted_users, single_privileges
 from web_console.console_databases import named_databases, the_database_is_named, the_times_of_backups
@@ -32,7 +33,6 @@ from loading.interfaces import FILES
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.ui import Select
 
-TYPESCRIPT = "typescript@5.9.3"
 VALUE = "<script>document.title=2</script>"
 
 
@@ -508,16 +508,12 @@ def pages_of_other_sites(c):
 
 def types(c):
     """TypeScript's checker finds names, types and places of calls that don't fit in JavaScript, too."""
-    folder = os.path.join(HERE, "../../build/typescript")
-    checker = os.path.join(folder, "node_modules/typescript/bin/tsc")
-    if not os.path.exists(checker):
-        subprocess.run(["npm", "install", "--prefix", folder, "--no-audit", "--no-fund", "--ignore-scripts", TYPESCRIPT], check=True, capture_output=True, timeout=300)
-    done = subprocess.run(["node", checker, "-p", os.path.join(HERE, "../lint/tsconfig.json")], capture_output=True, text=True, timeout=300, check=False)
+    done = subprocess.run([node_tools.install() / "node_modules/.bin/tsc", "-p", os.path.join(HERE, "../lint/tsconfig.json")], capture_output=True, text=True, timeout=300, check=False)
     c.check(done.returncode == 0, done.stdout)
 
 
 def lacks(test):
-    return "npm isn't installed" if test is types and not shutil.which("npm") else None
+    return node_tools.missing() if test is types else None
 
 
 if __name__ == "__main__":
