@@ -60,14 +60,14 @@ def no_further_addresses(c):
 
 
 def a_read_only_root(c):
-    """Only the data directory is writable: /tmp is a read-only copy of itself, with that directory bound into it."""
+    """Only the data directory is writable: /tmp and /var/tmp are read-only copies of themselves, with that directory bound into them."""
     node = c.node("n1", "-auto-backup", "backup.json", start=False)
     pathlib.Path(node.work_dir, "backups").mkdir()
     pathlib.Path(node.work_dir, "backup.json").write_text(json.dumps({"type": "file", "interval": "1h", "sub": {"dir": node.work_dir + "/backups", "name": "db.gz"}}))
     node.start()
     node.wait_ready()
     execute(node, "CREATE TABLE t(a)")
-    script = ('mount --bind "$0" "$0" && mount -t tmpfs -o ro none /var/tmp && mount --rbind /tmp /tmp && mount -o remount,bind,ro /tmp && '
+    script = ('mount --bind "$0" "$0" && for d in /tmp /var/tmp; do mount --rbind $d $d && mount -o remount,bind,ro $d || exit; done && '
               'RQ_DATA_DIR="$0" exec env -u TMPDIR "$@"')
     confined, programs = ["unshare", "-m", "sh", "-c", script, node.data_dir], pathlib.Path(c.args.rqd).parent
 
