@@ -12,6 +12,9 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "system"))
+import plain_library
+
+plain_library.use_for_sqlite3()
 import script
 from deployment import Pool
 from replication.upgrade import RELEASED, build_released

@@ -15,6 +15,9 @@ from collections import Counter
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(1, os.path.join(HERE, "../system"))
+import plain_library
+
+plain_library.use_for_sqlite3()
 import script
 from deployment import Pool
 from oracle.verdict import KEYED, KEYLESS

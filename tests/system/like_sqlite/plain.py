@@ -2,16 +2,11 @@
 
 import ctypes
 import functools
-import hashlib
-import os
-import re
-import subprocess
 from collections import namedtuple
 from ctypes import POINTER, byref, c_char_p, c_double, c_int, c_int64, c_void_p
 
-from cases import ROOT
+import plain_library
 
-OPTIONS = ("-O0", "-w", "-shared", "-fPIC", "-Wl,-Bsymbolic", "-DSQLITE_THREADSAFE=0", "-DSQLITE_DEFAULT_MEMSTATUS=0")
 ROW, DONE = 100, 101
 ENABLE_FKEY, DEFERRED_FKS = 1002, 10
 CODES = {1: "SQLITE_ERROR", 4: "SQLITE_ABORT", 6: "SQLITE_LOCKED", 8: "SQLITE_READONLY", 11: "SQLITE_CORRUPT", 19: "SQLITE_CONSTRAINT", 20: "SQLITE_MISMATCH"}
@@ -37,22 +32,9 @@ Result = namedtuple("Result", "columns rows changes rowid", defaults=(None,) * 4
 Error = namedtuple("Error", "code message")
 
 
-def build():
-    """Compiles the source that rq's build has put into the user's cache, once. Returns the library's path."""
-    cache = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "rq")
-    with open(os.path.join(ROOT, "packaging/SourcePins.cmake"), encoding="utf-8") as f:
-        version = re.search(r"sqlite_version (\d[\d.]+)", f.read())[1]
-    path = os.path.join(cache, "plain-sqlite-%s-%s.so" % (version, hashlib.sha256(repr(OPTIONS).encode()).hexdigest()[:8]))
-    if not os.path.exists(path):
-        partial = "%s.%d" % (path, os.getpid())
-        subprocess.run(["cc", *OPTIONS, os.path.join(cache, "sqlite-" + version, "sqlite3.c"), "-lm", "-o", partial], check=True)
-        os.rename(partial, path)
-    return path
-
-
 @functools.cache
 def library():
-    lib = ctypes.PyDLL(build())
+    lib = ctypes.PyDLL(plain_library.build())
     for name, (result, *arguments) in SIGNATURES.items():
         function = getattr(lib, "sqlite3_" + name)
         function.restype, function.argtypes = result, arguments
