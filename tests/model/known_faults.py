@@ -12,7 +12,7 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(1, str(HERE.parent / "system"))
-import plain_library
+from like_sqlite import plain_library
 
 plain_library.use_for_sqlite3()
 import script

@@ -15,7 +15,7 @@ from collections import Counter
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(1, os.path.join(HERE, "../system"))
-import plain_library
+from like_sqlite import plain_library
 
 plain_library.use_for_sqlite3()
 import script

@@ -5,7 +5,7 @@ import functools
 from collections import namedtuple
 from ctypes import POINTER, byref, c_char_p, c_double, c_int, c_int64, c_void_p
 
-import plain_library
+from like_sqlite import plain_library
 
 ROW, DONE = 100, 101
 ENABLE_FKEY, DEFERRED_FKS = 1002, 10

@@ -9,7 +9,7 @@ import subprocess
 
 OPTIONS = ("-O0", "-w", "-shared", "-fPIC", "-Wl,-Bsymbolic", "-DSQLITE_THREADSAFE=2", "-DSQLITE_DEFAULT_MEMSTATUS=0",
            "-DSQLITE_ENABLE_FTS5", "-DSQLITE_ENABLE_RTREE", "-DSQLITE_ENABLE_MATH_FUNCTIONS")
-PINS = pathlib.Path(__file__).resolve().parents[2] / "packaging/SourcePins.cmake"
+PINS = pathlib.Path(__file__).resolve().parents[3] / "packaging/SourcePins.cmake"
 VERSION = re.search(r"sqlite_version (\d[\d.]+)", PINS.read_text(encoding="utf-8"))[1]
 
 
