@@ -1,5 +1,6 @@
 # Alerts of rq for Prometheus: name this file in rule_files. Each says in its description what to do. They expect the
 # scrape job that docs/monitoring.md shows, named rq, or that of the Helm chart, named as its Service (shop-rq).
+# A cluster is identified by the labels namespace and job, so every aggregation and join keeps both.
 groups:
   - name: rq
     rules:
@@ -28,7 +29,7 @@ groups:
           description: "`journalctl -t {{ $labels.service }}` has the reason before each start."
 
       - alert: RqNoLeader
-        expr: max by (job) (rq_leader) == 0
+        expr: max by (namespace, job) (rq_leader) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -39,7 +40,7 @@ groups:
       - alert: RqAlarm
         expr: |
           rq_alarm_raised{level="critical", alarm!~"no_leader|member_away|backups_late|backup_unproven"}
-            or (rq_alarm{alarm!~"no_leader|backups_late"} == 1 unless on (instance, alarm) rq_alarm_raised)
+            or (rq_alarm{alarm!~"no_leader|backups_late"} == 1 unless on (namespace, job, instance, alarm) rq_alarm_raised)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -104,8 +105,8 @@ groups:
 
       - alert: RqReadsFail
         expr: |
-          sum by (instance) (rate(rq_store_read_errors_total[5m]))
-            / sum by (instance) (rate(rq_store_reads_total[5m])) > 0.1
+          sum by (namespace, job, instance) (rate(rq_store_read_errors_total[5m]))
+            / sum by (namespace, job, instance) (rate(rq_store_reads_total[5m])) > 0.1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -128,7 +129,7 @@ groups:
           description: "It is down, or can't keep up: look at its disk and its processor time."
 
       - alert: RqMemberSilent
-        expr: rq_peer_silence_seconds > 30 unless on (instance, peer) rq_peer_is_replica == 1
+        expr: rq_peer_silence_seconds > 30 unless on (namespace, job, instance, peer) rq_peer_is_replica == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -137,7 +138,7 @@ groups:
 
       - alert: RqWritesSlow
         expr: |
-          histogram_quantile(0.99, sum by (instance, le) (rate(rq_stage_duration_seconds_bucket{stage="replicate"}[5m]))) > 0.5
+          histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(rq_stage_duration_seconds_bucket{stage="replicate"}[5m]))) > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -146,8 +147,8 @@ groups:
 
       - alert: RqErrors
         expr: |
-          sum by (instance) (rate(rq_http_errors_total{status="5xx"}[5m]))
-            / sum by (instance) (rate(rq_http_requests_total[5m])) > 0.01
+          sum by (namespace, job, instance) (rate(rq_http_errors_total{status="5xx"}[5m]))
+            / sum by (namespace, job, instance) (rate(rq_http_requests_total[5m])) > 0.01
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -155,7 +156,7 @@ groups:
           description: "`rq_http_failures_total` says why, and `journalctl -t rq-gateway -p warning` has the details."
 
       - alert: RqBackupOld
-        expr: max by (job) (rq_alarm{alarm="backups_late"}) == 1
+        expr: max by (namespace, job) (rq_alarm{alarm="backups_late"}) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -184,10 +185,14 @@ groups:
           summary: "Changes of rows will never be delivered"
           description: "`journalctl -t rq-cdc -p err` says which. The receiver has to read the tables anew."
 
+      # The node decides when: in the last quarter of the certificate's lifetime, and at most 30 days ahead.
+      # RqAlarm takes over when the alarm becomes critical.
       - alert: RqCertificateExpires
         expr: |
-          (rq_certificate_expiry_time_seconds - time() < 14 * 86400)
-            or (rq_node_certificate_expiry_time_seconds - time() < 14 * 86400)
+          (rq_certificate_expiry_time_seconds - time()
+            and on (namespace, job, instance) rq_alarm_raised{alarm="certificate_expires", level="warning"})
+          or (rq_node_certificate_expiry_time_seconds - time()
+            and on (namespace, job, instance) rq_alarm_raised{alarm="node_certificate_expires", level="warning"})
         for: 1h
         labels: {severity: warning}
         annotations:

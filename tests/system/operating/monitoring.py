@@ -169,6 +169,8 @@ def read_by_prometheus(nodes, folder, t):
         panels = json.load(file)["panels"]
     expressions = [(p["title"], target["expr"]) for p in panels for target in p.get("targets", [])]
     t.check(len(expressions) > 20, "the dashboard has queries")
+    mixed = [title for title, expression in expressions if expression.count("{") != expression.count('namespace="$namespace", job="$job"')]
+    t.check(not mixed, f"every query selects one cluster: {mixed}")
     execute(nodes[0], "CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
     prometheus = Prometheus(nodes, folder)
     try:
@@ -178,7 +180,7 @@ def read_by_prometheus(nodes, folder, t):
             query(nodes[0], "SELECT * FROM t", level="none")
             time.sleep(0.2)
         for title, expression in expressions:
-            for name, value in (("$job", "rq"), ("$instance", ".*"), ("$__rate_interval", "10s")):
+            for name, value in (("$namespace", ""), ("$job", "rq"), ("$instance", ".*"), ("$__rate_interval", "10s")):
                 expression = expression.replace(name, value)
             answer = prometheus.get("query", query=expression)
             t.check(answer["status"] == "success" and answer["data"]["result"], f"{title}: {expression}: {answer}")

@@ -62,6 +62,7 @@ tests:
       - {series: 'rq_http_errors_total{status="5xx", instance="b"}', values: '0+1x30'}
       - {series: 'rq_http_requests_total{instance="b"}', values: '0+60000x30'}
       - {series: 'rq_certificate_expiry_time_seconds{instance="a"}', values: '864000x100'}
+      - {series: 'rq_alarm_raised{alarm="certificate_expires", level="warning", instance="a"}', values: '1x100'}
       - {series: 'rq_certificate_expiry_time_seconds{instance="b"}', values: '8640000x100'}
       - {series: 'rq_peer_lag_entries{peer="n2", instance="a"}', values: '0x5 50000x30'}
       - {series: 'rq_stage_duration_seconds_bucket{stage="replicate", instance="a", le="0.512"}', values: '0x30'}
@@ -305,3 +306,63 @@ tests:
             exp_annotations:
               summary: "The last scrub of on time could not check 2 of its databases"
               description: "`journalctl -t rq-store -p warning` names each database and the cause, usually a lack of disk space. The next pass tries again."
+
+  # A new certificate for six days raises no alarm. One for years raises it with 20 days left.
+  - interval: 1m
+    input_series:
+      - {series: 'rq_certificate_expiry_time_seconds{instance="short"}', values: '518400x100'}
+      - {series: 'rq_node_certificate_expiry_time_seconds{instance="short"}', values: '518400x100'}
+      - {series: 'rq_certificate_expiry_time_seconds{instance="long"}', values: '8640000x100'}
+      - {series: 'rq_node_certificate_expiry_time_seconds{instance="long"}', values: '1732200x100'}
+      - {series: 'rq_alarm_raised{alarm="node_certificate_expires", level="warning", instance="long"}', values: '1x100'}
+    alert_rule_test:
+      - {eval_time: 70m, alertname: RqWarning, exp_alerts: []}
+      - eval_time: 70m
+        alertname: RqCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: long}
+            exp_annotations:
+              summary: "A certificate of long expires in 20d 0h 0m 0s"
+              description: "Replace the file, or run `rqctl certificates renew` if `rqctl init` issued it. The node reloads it automatically."
+
+  # Releases of the same name in two namespaces, even with the same instance label. Staging must not hide the faults of prod.
+  - interval: 1m
+    input_series:
+      - {series: 'rq_leader{namespace="prod", job="rq", instance="a"}', values: '0x30'}
+      - {series: 'rq_leader{namespace="staging", job="rq", instance="a"}', values: '1x30'}
+      - {series: 'rq_alarm{alarm="backups_late", namespace="prod", job="rq", instance="a"}', values: '1x30'}
+      - {series: 'rq_alarm{alarm="backups_late", namespace="staging", job="rq", instance="a"}', values: '0x30'}
+      - {series: 'rq_peer_silence_seconds{peer="n2", namespace="prod", job="rq", instance="a"}', values: '600x30'}
+      - {series: 'rq_peer_is_replica{peer="n2", namespace="staging", job="rq", instance="a"}', values: '1x30'}
+      - {series: 'rq_http_errors_total{status="5xx", namespace="prod", job="rq", instance="a"}', values: '0+60x30'}
+      - {series: 'rq_http_requests_total{namespace="prod", job="rq", instance="a"}', values: '0+600x30'}
+      - {series: 'rq_http_requests_total{namespace="staging", job="rq", instance="a"}', values: '0+60000x30'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RqNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: prod, job: rq}
+            exp_annotations:
+              summary: "No node leads: writes wait"
+              description: "A majority of the members is down or can't be reached. Start them, or look at the network between them."
+      - eval_time: 10m
+        alertname: RqBackupOld
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: prod, job: rq}
+            exp_annotations:
+              summary: "No automatic backup was made for twice its interval"
+              description: "`rqctl status` names the node that makes them. There, `journalctl -t rq-backup -p warning` says why."
+      - eval_time: 10m
+        alertname: RqMemberSilent
+        exp_alerts:
+          - exp_labels: {severity: critical, peer: n2, namespace: prod, job: rq, instance: a}
+            exp_annotations:
+              summary: "The leader hasn't heard n2 for 10m 0s"
+              description: "One member less may be lost before writes stop. On that machine, `rqd doctor` says what is wrong, such as a data disk that is missing."
+      - eval_time: 15m
+        alertname: RqErrors
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: prod, job: rq, instance: a}
+            exp_annotations:
+              summary: "10% of the requests to a fail"
+              description: "`rq_http_failures_total` says why, and `journalctl -t rq-gateway -p warning` has the details."
