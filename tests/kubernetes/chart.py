@@ -50,6 +50,8 @@ REFUSED = {
     "bootstrapExpect=1": "set bootstrapExpect=3",
     "tls.http.secert=web": "secert",
     "replicas=none": "replicas",
+    "replicas=0": "must be at least 1",
+    "replicas=0,storage.whenScaled=Delete": "all data. To stop all nodes, first upgrade with storage.whenScaled=Retain",
 }
 
 
@@ -127,6 +129,50 @@ def check_rendering(t, chart):
         t.check(code != 0 and why in text, "%s is refused: %d %s" % (setting, code, text[-300:]))
     with open(MANIFESTS, encoding="utf-8") as f:
         t.check(f.read() == plain(chart.render()[1]), "%s is what the chart makes: tests/kubernetes/chart.py --write" % os.path.relpath(MANIFESTS, ROOT))
+
+
+def nodes_of(t, chart, values, release="rq", namespace="default"):
+    """Renders with a values file, in which numbers are floats. Returns the StatefulSet, or None after a failed check."""
+    path = os.path.join(chart.folder, "values.json")
+    with open(path, "w", encoding="utf-8") as f:
+        json.dump(values, f)
+    done = chart.helm("template", release, CHART, "--namespace", namespace, "--values", path)
+    manifests, problem = chart.decode(done.stdout) if done.returncode == 0 else ([], done.stderr)
+    if not t.check(manifests and not problem and misfits(manifests) == [], "%s in %s: %s" % (release, namespace, problem)):
+        return None
+    t.check(all(m["metadata"]["namespace"] == namespace and m["metadata"]["name"][0].isalpha() for m in manifests), "the names of %s" % release)
+    return next(m for m in manifests if m["kind"] == "StatefulSet")
+
+
+def check_quoting(t, chart):
+    """Names that YAML would read as a number, a boolean or null stay strings."""
+    for name in ("2024", "n", "null"):
+        secret, numbers = {"secret": name}, {"port": 4001, "enabled": True}
+        nodes = nodes_of(t, chart, {
+            "auth": {**secret, "joinAs": name, "removeAs": name, "password": {**secret, "key": name}}, "tls": {"http": secret, "nodes": secret},
+            "backup": secret, "storage": {"className": name, "size": 10 * 2**30}, "priorityClassName": name, "image": {"tag": 20240101},
+            "podAnnotations": numbers, "nodeSelector": numbers, "service": {"annotations": numbers},
+            "serviceMonitor": {"enabled": True, "labels": numbers}}, release=name, namespace="123")
+        if nodes:
+            pod = nodes["spec"]["template"]["spec"]
+            names = {v["secret"]["secretName"] for v in pod["volumes"]} | {nodes["metadata"]["labels"]["app.kubernetes.io/instance"]}
+            names |= {pod["priorityClassName"], nodes["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"]}
+            t.check(names == {name} and pod["containers"][0]["image"] == "rq:20240101", "%s stays as it is: %s" % (name, pod))
+        nodes = nodes_of(t, chart, {"serviceAccount": name}, namespace=name)
+        t.check(nodes and nodes["spec"]["template"]["spec"]["serviceAccountName"] == name, "the account %s" % name)
+
+
+def check_overrides(t, chart):
+    """An entry of env replaces the chart's variable in its position, so that $(POD_NAME) is still defined before its uses."""
+    def variables(env):
+        nodes = nodes_of(t, chart, {"env": env})
+        return nodes["spec"]["template"]["spec"]["containers"][0]["env"] if nodes else []
+
+    overrides = {"RQ_HTTP_ADV_ADDR": {"value": "$(POD_NAME).example:4001"}, "POD_NAME": {"value": "mine"},
+                 "RQ_JOIN": {"valueFrom": {"secretKeyRef": {"name": "n", "key": "join"}}}}
+    wanted = [{"name": e["name"], **overrides.get(e["name"], e)} for e in variables([])]
+    found = variables([{"name": "RQ_MAX_CONNECTIONS", "value": 1000000}, *({"name": name, **rest} for name, rest in overrides.items())])
+    t.check(found == [*wanted, {"name": "RQ_MAX_CONNECTIONS", "value": "1000000"}], "each variable appears once: %s" % found)
 
 
 def check_sidecar(t, chart):
@@ -258,6 +304,8 @@ def main():
                 f.write(plain(chart.render()[1]))
             return 0
         check_rendering(t, chart)
+        check_quoting(t, chart)
+        check_overrides(t, chart)
         check_sidecar(t, chart)
         check_monitor(t, chart)
         check_package(t, chart)

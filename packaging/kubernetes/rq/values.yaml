@@ -1,7 +1,7 @@
 # The number of nodes. Added nodes join the cluster, and removed nodes leave it first. kubectl scale works too.
 replicas: 3
 
-# How many nodes form the new cluster: replicas, or fewer. It stays as it was at the installation, whatever replicas says later.
+# How many nodes form the new cluster: replicas, or fewer. Don't change it when you scale, except to grow a single node.
 bootstrapExpect: 3
 
 image:
@@ -13,7 +13,7 @@ imagePullSecrets: []
 storage:
   size: 10Gi
   className: ""         # default: that of the cluster
-  # Volumes of removed nodes: Retain or Delete. With Delete, scaling to 0 deletes all data.
+  # Volumes of removed nodes: Retain or Delete. With Delete, kubectl scale --replicas=0 deletes all data.
   whenScaled: Retain
   whenDeleted: Retain   # when the release is removed
 
@@ -23,7 +23,7 @@ resources:
   requests: {cpu: 250m, memory: 512Mi}
   limits: {memory: 2Gi}
 
-# Secrets that are there already.
+# Names of existing Secrets.
 auth:
   secret: ""            # with users.json; "*" needs the permission ready, for the probes
   joinAs: ""            # the user of that file as whom nodes join
@@ -34,10 +34,10 @@ tls:
   nodes: {secret: ""}   # the same with ca.crt: TLS between nodes, with certificates on both sides
 
 backup:
-  secret: ""            # with backup.json, the file of -auto-backup, and what else that names in /etc/rq/backup
+  secret: ""            # with backup.json and the key files that it names; mounted at /etc/rq/backup
   restore: false        # a new cluster begins with the latest backup there
 
-# Any other flag of rqd, as a variable: {name: RQ_LOG_LEVEL, value: info}
+# Any other flag of rqd, as a variable: {name: RQ_LOG_LEVEL, value: info}. An entry replaces the chart's variable of that name.
 # A dual-stack cluster whose primary family is IPv6 needs {name: RQ_HTTP_ADDR, value: ":4001"} and {name: RQ_RAFT_ADDR, value: ":4002"}.
 env: []
 # Files that flags name, as volumes and their mounts.
@@ -54,7 +54,7 @@ nodeSelector: {}
 tolerations: []
 podAnnotations: {}
 priorityClassName: ""
-# An account that is there already, and may get statefulsets/scale. Default: one of its own, which may do nothing else.
+# An existing account that may get statefulsets/scale. By default, the chart creates one with only that permission.
 serviceAccount: ""
 
 # For the Prometheus operator.

@@ -1,10 +1,12 @@
+{{- /* Many versions of Kubernetes need a letter at the start of a Service's name. Don't rename other releases: they would lose their volumes. */}}
 {{- define "rq.name" -}}
-{{- if contains "rq" .Release.Name }}{{ .Release.Name | trunc 40 | trimSuffix "-" }}{{ else }}{{ printf "%s-rq" .Release.Name | trunc 40 | trimSuffix "-" }}{{ end }}
+{{- if regexMatch "^[0-9]+$" .Release.Name }}{{ printf "rq-%s" .Release.Name | trunc 40 }}
+{{- else if contains "rq" .Release.Name }}{{ .Release.Name | trunc 40 | trimSuffix "-" }}{{ else }}{{ printf "%s-rq" .Release.Name | trunc 40 | trimSuffix "-" }}{{ end }}
 {{- end }}
 
 {{- define "rq.selector" -}}
 app.kubernetes.io/name: rq
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "rq.labels" -}}
@@ -15,7 +17,23 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
 {{- define "rq.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{ .Values.image.repository }}:{{ include "rq.text" (.Values.image.tag | default .Chart.AppVersion) }}
+{{- end }}
+
+{{- /* A number in a values file is a float, which would print as 2.0240101e+07. */}}
+{{- define "rq.text" -}}
+{{ if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end }}
+{{- end }}
+
+{{- /* Labels, annotations and selectors take only strings. */}}
+{{- define "rq.strings" -}}
+{{- $strings := dict }}
+{{- range $key, $value := . }}
+{{- if not (kindIs "invalid" $value) }}
+{{- $_ := set $strings $key (include "rq.text" $value) }}
+{{- end }}
+{{- end }}
+{{- toYaml $strings }}
 {{- end }}
 
 {{- define "rq.scheme" -}}

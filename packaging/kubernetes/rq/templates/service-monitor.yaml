@@ -2,12 +2,12 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ include "rq.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "rq.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rq.labels" . | nindent 4 }}
     {{- with .Values.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
+    {{- include "rq.strings" . | nindent 4 }}
     {{- end }}
 spec:
   selector:
@@ -18,7 +18,7 @@ spec:
     - port: {{ include "rq.scheme" . }}
       scheme: {{ include "rq.scheme" . }}
       path: /metrics
-      interval: {{ .Values.serviceMonitor.interval }}
+      interval: {{ .Values.serviceMonitor.interval | quote }}
       honorLabels: true # otherwise the operator's labels "service" and "endpoint" displace those of rq
       {{- if .Values.tls.http.secret }}
       {{- $server := dict "serverName" (printf "%s.%s.svc" (include "rq.name" .) .Release.Namespace) }}

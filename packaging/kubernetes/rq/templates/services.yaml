@@ -2,8 +2,8 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "rq.name" . }}-nodes
-  namespace: {{ .Release.Namespace }}
+  name: {{ printf "%s-nodes" (include "rq.name" .) | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "rq.labels" . | nindent 4 }}
 spec:
   clusterIP: None
@@ -17,13 +17,13 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "rq.name" . }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ include "rq.name" . | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "rq.labels" . | nindent 4 }}
     rq/clients: "true"
   {{- with .Values.service.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
+  annotations: {{- include "rq.strings" . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ .Values.service.type }}

@@ -3,6 +3,12 @@
 {{- if and (eq (int .Values.bootstrapExpect) 1) (gt (int .Values.replicas) 1) }}
 {{- fail (printf "with bootstrapExpect=1 each node would be a cluster of its own: set bootstrapExpect=%d, like replicas; a first node that is there keeps its data" (int .Values.replicas)) }}
 {{- end }}
+{{- if eq (int .Values.replicas) 0 }}
+{{- if eq .Values.storage.whenScaled "Delete" }}
+{{- fail "replicas=0 with storage.whenScaled=Delete would delete every volume, and with them all data. To stop all nodes, first upgrade with storage.whenScaled=Retain and the current replicas, then use kubectl scale --replicas=0" }}
+{{- end }}
+{{- fail "replicas must be at least 1. To stop all nodes, check that the installed release has storage.whenScaled=Retain, then use kubectl scale --replicas=0" }}
+{{- end }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- if and $running (gt (int (dig "spec" "replicas" 0 $running)) (int .Values.replicas)) }}
 {{- if not (dig "spec" "template" "spec" "serviceAccountName" "" $running) }}
@@ -15,12 +21,12 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace }}
+  name: {{ $name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "rq.labels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
-  serviceName: {{ $name }}-nodes
+  serviceName: {{ printf "%s-nodes" $name | quote }}
   podManagementPolicy: Parallel # nodes of a new cluster wait for each other
   persistentVolumeClaimRetentionPolicy:
     whenScaled: {{ .Values.storage.whenScaled }}
@@ -31,21 +37,21 @@ spec:
     metadata:
       labels: {{- include "rq.labels" . | nindent 8 }}
       {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
+      annotations: {{- include "rq.strings" . | nindent 8 }}
       {{- end }}
     spec:
       # Kubernetes' own variables of a service named "rq" look like flags.
       enableServiceLinks: false
-      serviceAccountName: {{ .Values.serviceAccount | default $name }}
+      serviceAccountName: {{ .Values.serviceAccount | default $name | quote }}
       terminationGracePeriodSeconds: 90 # rqctl node drain --pod counts on it
       {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ . | quote }}
       {{- end }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
+      nodeSelector: {{- include "rq.strings" . | nindent 8 }}
       {{- end }}
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
@@ -74,45 +80,23 @@ spec:
           {{- end }}
       containers:
         - name: rq
-          image: {{ include "rq.image" . }}
+          image: {{ include "rq.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           securityContext: {{- include "rq.container-security" . | nindent 12 }}
           env:
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: TMPDIR, value: /data} # of tools such as rqd restore; nothing else can be written
-            - {name: RQ_NODE_ID, value: $(POD_NAME)}
-            - {name: RQ_RAFT_ADV_ADDR, value: "$(POD_NAME).{{ $name }}-nodes.{{ .Release.Namespace }}.svc:4002"}
-            - {name: RQ_HTTP_ADV_ADDR, value: "$(POD_NAME).{{ $name }}-nodes.{{ .Release.Namespace }}.svc:4001"}
-            {{- $join := list }}
-            {{- range $i := until (int .Values.bootstrapExpect) }}
-            {{- $join = append $join (printf "%s-%d.%s-nodes.%s.svc:4002" $name $i $name $.Release.Namespace) }}
+            {{- $overrides := dict }}
+            {{- range .Values.env }}
+            {{- $_ := set $overrides .name . }}
             {{- end }}
-            - {name: RQ_BOOTSTRAP_EXPECT, value: {{ .Values.bootstrapExpect | quote }}}
-            - {name: RQ_JOIN, value: {{ join "," $join | quote }}}
-            {{- if .Values.auth.secret }}
-            - {name: RQ_AUTH, value: /etc/rq/auth/users.json}
+            {{- /* An override takes the position of the chart's entry, because $(NAME) expands only earlier variables. */}}
+            {{- range $own := include "rq.env" . | fromYamlArray }}
+            {{- include "rq.variable" (get $overrides $own.name | default $own) | nindent 12 }}
+            {{- $_ := unset $overrides $own.name }}
             {{- end }}
-            {{- with .Values.auth.joinAs }}
-            - {name: RQ_JOIN_AS, value: {{ . | quote }}}
+            {{- range .Values.env }}
+            {{- if hasKey $overrides .name }}
+            {{- include "rq.variable" . | nindent 12 }}
             {{- end }}
-            {{- if .Values.tls.http.secret }}
-            - {name: RQ_HTTP_CERT, value: /etc/rq/http/tls.crt}
-            - {name: RQ_HTTP_KEY, value: /etc/rq/http/tls.key}
-            {{- end }}
-            {{- if .Values.tls.nodes.secret }}
-            - {name: RQ_NODE_CERT, value: /etc/rq/nodes/tls.crt}
-            - {name: RQ_NODE_KEY, value: /etc/rq/nodes/tls.key}
-            - {name: RQ_NODE_CA_CERT, value: /etc/rq/nodes/ca.crt}
-            - {name: RQ_NODE_VERIFY_CLIENT, value: "true"}
-            {{- end }}
-            {{- if .Values.backup.secret }}
-            - {name: RQ_AUTO_BACKUP, value: /etc/rq/backup/backup.json}
-            {{- if .Values.backup.restore }}
-            - {name: RQ_AUTO_RESTORE, value: /etc/rq/backup/backup.json}
-            {{- end }}
-            {{- end }}
-            {{- with .Values.env }}
-            {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - {name: http, containerPort: 4001}
@@ -160,23 +144,23 @@ spec:
       {{- if or .Values.auth.secret .Values.auth.removeAs .Values.tls.http.secret .Values.tls.nodes.secret .Values.backup.secret .Values.volumes }}
       volumes:
         {{- if .Values.auth.secret }}
-        - {name: auth, secret: {secretName: {{ .Values.auth.secret }}, defaultMode: 0440}}
+        - {name: auth, secret: {secretName: {{ .Values.auth.secret | quote }}, defaultMode: 0440}}
         {{- end }}
         {{- if .Values.auth.removeAs }}
         - name: password
           secret:
-            secretName: {{ required "auth.removeAs needs auth.password.secret" .Values.auth.password.secret }}
+            secretName: {{ required "auth.removeAs needs auth.password.secret" .Values.auth.password.secret | quote }}
             items: [{key: {{ .Values.auth.password.key | quote }}, path: password}]
             defaultMode: 0440
         {{- end }}
         {{- if .Values.tls.http.secret }}
-        - {name: http, secret: {secretName: {{ .Values.tls.http.secret }}, defaultMode: 0440}}
+        - {name: http, secret: {secretName: {{ .Values.tls.http.secret | quote }}, defaultMode: 0440}}
         {{- end }}
         {{- if .Values.tls.nodes.secret }}
-        - {name: nodes, secret: {secretName: {{ .Values.tls.nodes.secret }}, defaultMode: 0440}}
+        - {name: nodes, secret: {secretName: {{ .Values.tls.nodes.secret | quote }}, defaultMode: 0440}}
         {{- end }}
         {{- if .Values.backup.secret }}
-        - {name: backup, secret: {secretName: {{ .Values.backup.secret }}, defaultMode: 0440}}
+        - {name: backup, secret: {secretName: {{ .Values.backup.secret | quote }}, defaultMode: 0440}}
         {{- end }}
         {{- with .Values.volumes }}
         {{- toYaml . | nindent 8 }}
@@ -187,6 +171,6 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
-        storageClassName: {{ . }}
+        storageClassName: {{ . | quote }}
         {{- end }}
-        resources: {requests: {storage: {{ .Values.storage.size }}}}
+        resources: {requests: {storage: {{ include "rq.text" .Values.storage.size | quote }}}}
