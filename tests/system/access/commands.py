@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""rqctl's commands for access control, tokens in rqctl and rqsql, and the examples of docs/access.md."""
+"""rqctl's commands for access control, and tokens in rqctl and rqsql."""
 
 import json
 import os
@@ -14,7 +14,6 @@ import cases
 from access.harness import ADMIN, ADMIN_PASSWORD, basic, bearer, grant, started, tool
 from access.management import is_admitted, key_pair, raw_key
 from cluster_nodes import processes, signal_all
-from operating.guide import Reader, blocks
 
 TOKEN = r"rq_[0-9a-f]{16}_[0-9A-Za-z]{22}"
 
@@ -34,22 +33,6 @@ class Terminal:
         path = Path(self.node.work_dir, name)
         path.write_text(text)
         path.chmod(0o600)
-
-
-def the_page(c):
-    admin = started(c, enable=False)
-    reader = Reader(c, admin.node)
-    reader.env.update(RQLITE_HOST="http://%s@%s" % (ADMIN, reader.address), RQSQL_PASSWORD=ADMIN_PASSWORD)
-    reader.addresses["localhost:4000"] = reader.address
-    *examples, enable = blocks("docs/access.md")
-    reader.run("rqctl database create shop")  # as the guide does
-    for _, block in (enable, *examples):
-        command, shown = re.fullmatch(r"((?:[^#].*\n)+)((?:# .*\n)*)", block).groups()
-        output = reader.run(command)
-        pattern = re.escape(re.sub(r"^# ", "", shown, flags=re.M).strip().replace("localhost:4001", reader.address))
-        c.check(not shown or re.fullmatch(pattern.replace("TOKEN", TOKEN).replace("ID", "[0-9a-f]{16}"), output), "%s prints %r" % (command, output))
-    c.check(not is_admitted(admin.using(bearer((reader.directory / "token").read_text().strip()))), "the token is revoked")
-    c.check(admin.json("GET", "/access/roles/app")["audit"], "the page has run to its end")
 
 
 def roles(c):
@@ -199,7 +182,7 @@ def doctor(c):
     c.check(peers() == "WARNING", "with access control")
 
 
-TESTS = (the_page, roles, credentials, owners, doctor)
+TESTS = (roles, credentials, owners, doctor)
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

@@ -15,7 +15,9 @@ from contextlib import closing, contextmanager
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from operating.guide import administrator, blocks
+from access import harness
+from operating.reader import Reader, blocks
+from tenants.exhaust import new_proxy
 
 # The child table precedes its parent, and the sequence is ahead of the rows.
 TABLES = """CREATE TABLE orders(id INTEGER PRIMARY KEY AUTOINCREMENT, customer REFERENCES customers ON DELETE CASCADE, note);
@@ -39,11 +41,19 @@ npx() { [ "${*:1:6}" = "wrangler d1 export app --remote --output" ] && cp sample
 """
 
 
+def administrator(c):
+    """Starts a node with access control, and its proxy. Returns the administrator's Reader."""
+    admin = harness.started(c)
+    proxy = new_proxy(c, admin, None)
+    return Reader(c, os.path.join(admin.node.work_dir, "reader"), {"localhost:4000": proxy.address()},
+                  RQLITE_HOST=f"http://{harness.ADMIN}@{proxy.address()}", RQSQL_PASSWORD=harness.ADMIN_PASSWORD)
+
+
 def move(c, source, prepare):
     """Follows the page with the export command that contains `source`. Returns the Reader, and the last command's output."""
-    *exports, load, connect = (block for _, block in blocks("docs/move-to-rq.md"))
+    _sample, *exports, load, connect = (block for _, block in blocks("docs/move-to-rq.md"))
     c.need(len(exports) == len(TESTS), "each export command has a test")
-    _, reader = administrator(c)
+    reader = administrator(c)
     export, = (block for block in exports if source in block)
     with prepare(reader):
         reader.run(CLOUD_COMMANDS + export)
@@ -95,7 +105,7 @@ def server(address, path, body, authorization=None):
 def from_sqlite(c):
     @contextmanager
     def with_all_commits_in_the_wal(reader):
-        with closing(sqlite3.connect(reader.directory / "app.db")) as db:
+        with closing(sqlite3.connect(reader.directory / "legacy.db")) as db:
             db.executescript("PRAGMA journal_mode=WAL;" + TABLES)
             yield
     check_move(c, "sqlite3 ", with_all_commits_in_the_wal)

@@ -158,11 +158,11 @@ def example(c):
     with open(os.path.join(ROOT, "docs", "sql.md"), encoding="utf-8") as file:
         text = file.read().split("**An example.**", 1)[1].split("```sh\n", 1)[1].split("```", 1)[0]
     port = free_port()
-    c.need("\nrqd " in text and text.count("localhost:4001") == 4, "the example has changed: %s" % text)
+    c.need("\nrqd " in text and text.count("localhost:4101") == 5 and "\nkill $!" in text, "the example has changed: %s" % text)
     script = re.sub(r"^python3 -m venv.*\n", "", text, flags=re.M)    # done for all these tests
-    script = script.replace("\nrqd ", "\n%s -http-addr localhost:%d -raft-addr localhost:%d " % (c.args.rqd, port, free_port()))
+    script = script.replace("\nrqd ", "\n%s " % c.args.rqd).replace("localhost:4102", "localhost:%d" % free_port())
     script = script.replace(" rq-vectors &\n", " rq-vectors >log 2>&1 &\ntrap 'kill $!; wait $!' EXIT\n")
-    script = script.replace("localhost:4001", "localhost:%d" % port).replace("curl ", "curl -sS --noproxy '*' ")
+    script = script.replace("localhost:4101", "localhost:%d" % port).replace("curl ", "curl -sS --noproxy '*' ")
     try:
         done = subprocess.run(["bash", "-c", script], cwd=c.args.libraries, capture_output=True, text=True, timeout=120, check=False)
     finally:
