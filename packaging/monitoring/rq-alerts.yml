@@ -10,22 +10,22 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "rq on {{ $labels.instance }} doesn't answer"
-          description: "Look at the machine, then at `systemctl status rq.target` and `journalctl -t rq-gateway -t rqd`."
+          summary: "rq on {{ $labels.instance }} is not responding"
+          description: "Check the machine, then run `systemctl status rq.target` and `journalctl -t rq-gateway -t rqd`."
 
       - alert: RqServiceDown
         expr: rq_service_up == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.service }} on {{ $labels.instance }} doesn't answer"
-          description: "`journalctl -t {{ $labels.service }} -p warning` says why. `rqd doctor` looks at the whole node."
+          summary: "{{ $labels.service }} on {{ $labels.instance }} is not responding"
+          description: "`journalctl -t {{ $labels.service }} -p warning` says why. `rqd doctor` checks the whole node."
 
       - alert: RqServiceRestarts
         expr: increase(rq_service_restarts_total[15m]) > 2
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.service }} on {{ $labels.instance }} was started again and again"
+          summary: "{{ $labels.service }} on {{ $labels.instance }} keeps restarting"
           description: "`journalctl -t {{ $labels.service }}` has the reason before each start."
 
       - alert: RqNoLeader
@@ -33,8 +33,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node leads: writes wait"
-          description: "A majority of the members is down or can't be reached. Start them, or look at the network between them."
+          summary: "The cluster has no leader, and accepts no writes"
+          description: "A majority of the members is down or can't be reached. Start them, or check the network between them."
 
       # A node of version 0.2 has rq_alarm alone, without words.
       - alert: RqAlarm
@@ -60,15 +60,15 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full within a day, if it goes on like this"
-          description: "Make room, or give the machine a larger disk. A full disk takes no writes."
+          summary: "The disk of {{ $labels.instance }} will be full within a day at this rate"
+          description: "Free some space, or enlarge the disk. A node with a full disk rejects writes."
 
       - alert: RqDiskErrors
         expr: increase(rq_store_errors_total{kind="disk"}[15m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} can't read or write its database"
-          description: "`journalctl -k` has the errors of the disk. `rqd doctor` looks at the whole node."
+          description: "`journalctl -k` shows the disk's errors. `rqd doctor` checks the whole node."
 
       # A repair takes seconds, and increase() misses the first one of a database. Lasting damage raises RqAlarm.
       - alert: RqDatabaseRepaired
@@ -101,7 +101,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off"
-          description: "Beyond 5 seconds the node doesn't lead. Keep the clock set: `timedatectl set-ntp true`."
+          description: "A node that is more than 5 seconds off gives up leadership. Enable NTP: `timedatectl set-ntp true`."
 
       - alert: RqReadsFail
         expr: |
@@ -111,14 +111,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the reads on {{ $labels.instance }} fail"
-          description: "`rq_store_errors_total` says with what. For sql, the statements of a program don't fit the tables."
+          description: "`rq_store_errors_total` shows the kind of error. The kind sql usually means that an application's statements don't match the schema."
 
       - alert: RqLeaderChanges
         expr: increase(rq_leader_changes_total[15m]) > 4
         labels: {severity: warning}
         annotations:
-          summary: "Leadership keeps moving, as {{ $labels.instance }} sees it"
-          description: "The network or a disk has pauses longer than -raft-heartbeat-timeout, or a machine has too little processor time."
+          summary: "The leader keeps changing, as {{ $labels.instance }} sees it"
+          description: "The network or a disk has pauses longer than -raft-heartbeat-timeout, or a machine has too little CPU."
 
       - alert: RqMemberBehind
         expr: rq_peer_lag_entries > 10000
@@ -126,15 +126,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.peer }} is {{ $value }} writes behind the leader"
-          description: "It is down, or can't keep up: look at its disk and its processor time."
+          description: "It is down, or can't keep up: check its disk and CPU."
 
       - alert: RqMemberSilent
         expr: rq_peer_silence_seconds > 30 unless on (namespace, job, instance, peer) rq_peer_is_replica == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The leader hasn't heard {{ $labels.peer }} for {{ $value | humanizeDuration }}"
-          description: "One member less may be lost before writes stop. On that machine, `rqd doctor` says what is wrong, such as a data disk that is missing."
+          summary: "The leader hasn't heard from {{ $labels.peer }} for {{ $value | humanizeDuration }}"
+          description: "The cluster now tolerates one failure fewer. On that machine, `rqd doctor` shows the cause, such as a missing data disk."
 
       - alert: RqWritesSlow
         expr: |
@@ -142,7 +142,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One of 100 writes through {{ $labels.instance }} takes {{ $value | humanizeDuration }} or more"
+          summary: "p99 write latency at {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           description: "Compare the stages fsync and replicate of the members: a slow disk shows in fsync, a slow network in replicate alone."
 
       - alert: RqErrors
@@ -167,7 +167,7 @@ groups:
         expr: increase(rq_backup_proof_errors_total[1d]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "A backup of {{ $labels.instance }} isn't good"
+          summary: "A backup of {{ $labels.instance }} failed verification"
           description: "See `journalctl -t rq-backup -p err`. If a database is damaged, restore it; otherwise run `rqd backup-now`."
 
       - alert: RqChangesLate
@@ -175,15 +175,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Changes of rows wait for {{ $value | humanizeDuration }} to be delivered"
-          description: "`last_error` under `cdc` in `/status` of the leader says what the receiver answers. Beyond `-changes-limit` they are lost to it."
+          summary: "Webhook events have waited {{ $value | humanizeDuration }} to be delivered"
+          description: "`last_error` under `cdc` in `/status` of the leader shows the receiver's response. If the backlog exceeds `-changes-limit`, events are lost."
 
       - alert: RqChangesLost
         expr: increase(rq_cdc_missing_entries_total[1d]) + increase(rq_cdc_given_up_total[1d]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "Changes of rows will never be delivered"
-          description: "`journalctl -t rq-cdc -p err` says which. The receiver has to read the tables anew."
+          summary: "Some webhook events will never be delivered"
+          description: "`journalctl -t rq-cdc -p err` says which. The receiver must reread its tables."
 
       # The node decides when: in the last quarter of the certificate's lifetime, and at most 30 days ahead.
       # RqAlarm takes over when the alarm becomes critical.

@@ -20,24 +20,24 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: rq, instance: a}
             exp_annotations:
-              summary: "rq on a doesn't answer"
-              description: "Look at the machine, then at `systemctl status rq.target` and `journalctl -t rq-gateway -t rqd`."
+              summary: "rq on a is not responding"
+              description: "Check the machine, then run `systemctl status rq.target` and `journalctl -t rq-gateway -t rqd`."
       - {eval_time: 5m, alertname: RqServiceDown, exp_alerts: []}
       - eval_time: 10m
         alertname: RqServiceDown
         exp_alerts:
           - exp_labels: {severity: critical, service: rq-store, instance: b}
             exp_annotations:
-              summary: "rq-store on b doesn't answer"
-              description: "`journalctl -t rq-store -p warning` says why. `rqd doctor` looks at the whole node."
+              summary: "rq-store on b is not responding"
+              description: "`journalctl -t rq-store -p warning` says why. `rqd doctor` checks the whole node."
       - {eval_time: 5m, alertname: RqNoLeader, exp_alerts: []}
       - eval_time: 10m
         alertname: RqNoLeader
         exp_alerts:
           - exp_labels: {severity: critical, job: rq}
             exp_annotations:
-              summary: "No node leads: writes wait"
-              description: "A majority of the members is down or can't be reached. Start them, or look at the network between them."
+              summary: "The cluster has no leader, and accepts no writes"
+              description: "A majority of the members is down or can't be reached. Start them, or check the network between them."
       - {eval_time: 5m, alertname: RqAlarm, exp_alerts: []}
       - eval_time: 10m
         alertname: RqAlarm
@@ -92,14 +92,14 @@ tests:
           - exp_labels: {severity: warning, peer: n2, instance: a}
             exp_annotations:
               summary: "n2 is 50000 writes behind the leader"
-              description: "It is down, or can't keep up: look at its disk and its processor time."
+              description: "It is down, or can't keep up: check its disk and CPU."
       - {eval_time: 5m, alertname: RqWritesSlow, exp_alerts: []}
       - eval_time: 25m
         alertname: RqWritesSlow
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: "One of 100 writes through a takes 1.019s or more"
+              summary: "p99 write latency at a is 1.019s"
               description: "Compare the stages fsync and replicate of the members: a slow disk shows in fsync, a slow network in replicate alone."
 
   # Node a has the trouble from the 6th minute on. Node b has less of it than anybody must know.
@@ -131,7 +131,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, service: rq-store, instance: a}
             exp_annotations:
-              summary: "rq-store on a was started again and again"
+              summary: "rq-store on a keeps restarting"
               description: "`journalctl -t rq-store` has the reason before each start."
       - {eval_time: 30m, alertname: RqServiceRestarts, exp_alerts: []}
       - {eval_time: 5m, alertname: RqLeaderChanges, exp_alerts: []}
@@ -140,16 +140,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: "Leadership keeps moving, as a sees it"
-              description: "The network or a disk has pauses longer than -raft-heartbeat-timeout, or a machine has too little processor time."
+              summary: "The leader keeps changing, as a sees it"
+              description: "The network or a disk has pauses longer than -raft-heartbeat-timeout, or a machine has too little CPU."
       - {eval_time: 5m, alertname: RqMemberSilent, exp_alerts: []}
       - eval_time: 10m
         alertname: RqMemberSilent
         exp_alerts:
           - exp_labels: {severity: critical, peer: n2, instance: a}
             exp_annotations:
-              summary: "The leader hasn't heard n2 for 10m 0s"
-              description: "One member less may be lost before writes stop. On that machine, `rqd doctor` says what is wrong, such as a data disk that is missing."
+              summary: "The leader hasn't heard from n2 for 10m 0s"
+              description: "The cluster now tolerates one failure fewer. On that machine, `rqd doctor` shows the cause, such as a missing data disk."
       - {eval_time: 5m, alertname: RqBackupOld, exp_alerts: []}
       - eval_time: 10m
         alertname: RqBackupOld
@@ -165,7 +165,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: "A backup of a isn't good"
+              summary: "A backup of a failed verification"
               description: "See `journalctl -t rq-backup -p err`. If a database is damaged, restore it; otherwise run `rqd backup-now`."
       - {eval_time: 8m, alertname: RqChangesLate, exp_alerts: []}
       - eval_time: 15m
@@ -173,16 +173,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: "Changes of rows wait for 15m 0s to be delivered"
-              description: "`last_error` under `cdc` in `/status` of the leader says what the receiver answers. Beyond `-changes-limit` they are lost to it."
+              summary: "Webhook events have waited 15m 0s to be delivered"
+              description: "`last_error` under `cdc` in `/status` of the leader shows the receiver's response. If the backlog exceeds `-changes-limit`, events are lost."
       - {eval_time: 5m, alertname: RqChangesLost, exp_alerts: []}
       - eval_time: 10m
         alertname: RqChangesLost
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: "Changes of rows will never be delivered"
-              description: "`journalctl -t rq-cdc -p err` says which. The receiver has to read the tables anew."
+              summary: "Some webhook events will never be delivered"
+              description: "`journalctl -t rq-cdc -p err` says which. The receiver must reread its tables."
 
   # Node a has the trouble, node b less of it than anybody must know.
   - interval: 2m
@@ -207,8 +207,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, of: log, instance: a}
             exp_annotations:
-              summary: "The disk of a is full within a day, if it goes on like this"
-              description: "Make room, or give the machine a larger disk. A full disk takes no writes."
+              summary: "The disk of a will be full within a day at this rate"
+              description: "Free some space, or enlarge the disk. A node with a full disk rejects writes."
       - {eval_time: 10m, alertname: RqClockOff, exp_alerts: []}
       - eval_time: 2h
         alertname: RqClockOff
@@ -216,7 +216,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "The clock of a is 1.5s off"
-              description: "Beyond 5 seconds the node doesn't lead. Keep the clock set: `timedatectl set-ntp true`."
+              description: "A node that is more than 5 seconds off gives up leadership. Enable NTP: `timedatectl set-ntp true`."
 
   - interval: 1m
     input_series:
@@ -234,7 +234,7 @@ tests:
           - exp_labels: {severity: critical, kind: disk, of: reads, instance: a}
             exp_annotations:
               summary: "a can't read or write its database"
-              description: "`journalctl -k` has the errors of the disk. `rqd doctor` looks at the whole node."
+              description: "`journalctl -k` shows the disk's errors. `rqd doctor` checks the whole node."
       - {eval_time: 4m, alertname: RqReadsFail, exp_alerts: []}
       - eval_time: 30m
         alertname: RqReadsFail
@@ -242,7 +242,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "50% of the reads on a fail"
-              description: "`rq_store_errors_total` says with what. For sql, the statements of a program don't fit the tables."
+              description: "`rq_store_errors_total` shows the kind of error. The kind sql usually means that an application's statements don't match the schema."
 
   # On a, the series appears with the first repair, and no scrape sees the damage. On b, it lasts. On c, one scrape sees it.
   - interval: 1m
@@ -343,8 +343,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, namespace: prod, job: rq}
             exp_annotations:
-              summary: "No node leads: writes wait"
-              description: "A majority of the members is down or can't be reached. Start them, or look at the network between them."
+              summary: "The cluster has no leader, and accepts no writes"
+              description: "A majority of the members is down or can't be reached. Start them, or check the network between them."
       - eval_time: 10m
         alertname: RqBackupOld
         exp_alerts:
@@ -357,8 +357,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, peer: n2, namespace: prod, job: rq, instance: a}
             exp_annotations:
-              summary: "The leader hasn't heard n2 for 10m 0s"
-              description: "One member less may be lost before writes stop. On that machine, `rqd doctor` says what is wrong, such as a data disk that is missing."
+              summary: "The leader hasn't heard from n2 for 10m 0s"
+              description: "The cluster now tolerates one failure fewer. On that machine, `rqd doctor` shows the cause, such as a missing data disk."
       - eval_time: 15m
         alertname: RqErrors
         exp_alerts:
