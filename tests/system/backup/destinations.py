@@ -17,7 +17,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import cases
 from rqnode import free_port
 
-PAGES = [Path(cases.ROOT, "docs", name).read_text(encoding="utf-8") for name in ("backup-destinations.md", "backup.md")]
+PAGES = [Path(cases.ROOT, "docs/backup-destinations.md").read_text(encoding="utf-8"),
+         Path(cases.ROOT, "docs/backup.md").read_text(encoding="utf-8")]
 CONFIGURATION = r'```json\n(\{\s*"type".*?)^```'
 
 
