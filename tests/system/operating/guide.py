@@ -32,6 +32,7 @@ class Run:
     before: str = ""
     edit: tuple[str, str] = ("", "")
     after: str = ""
+    shows_other_cluster: bool = False   # so its output is not compared
 
 
 SHELL = ("sh", "bash", "indented")
@@ -142,13 +143,19 @@ SAMPLE = [f"docs/{name}.md" for name in ("http-api", "transactions", "migrations
 TABLE = """rqsql --database shop -list "SELECT sql FROM sqlite_schema WHERE tbl_name = 'orders' ORDER BY 1; SELECT * FROM orders\""""
 # The pages for operators are mostly about machines, which tests/systemd has. Of these pages, only the listed blocks run.
 OPERATOR_PAGES = {
+    "docs/security.md": {"certificates renew": AS_WRITTEN},
     "docs/backup.md": {
+        "--as shop-test": Run(edit=("(entry 48113): 4 tables, 1250 rows", "(entry N): N tables, N rows")),
         '".dump orders"': Run(before="rqsql --database shop 'CREATE UNIQUE INDEX by_item ON orders(item, id);"
                                      " CREATE TRIGGER trims AFTER INSERT ON orders BEGIN UPDATE orders SET item = trim(item) WHERE id = new.id; END'\n"
                                      f"rqctl --database shop backup old.db\n{TABLE} >table.txt\ngrep -q TRIGGER table.txt\n"
                                      "rqsql --database shop 'DROP TABLE orders'\n",
                               after=f"{TABLE} | cmp - table.txt\n"),
+        ".dump orders_old": AS_WRITTEN,
+        "INSERT OR IGNORE": Run(before="rqsql --database shop 'DELETE FROM orders WHERE id = 2'\n", after=f"{TABLE} | cmp - table.txt\n"),
+        "--all all.tar.gz": AS_WRITTEN,
     },
+    "docs/monitoring.md": {"rqctl status": Run(shows_other_cluster=True), "/db/stats": AS_WRITTEN},
     "docs/troubleshooting.md": {
         "timeout=5m": Run(before="export DATABASE_TOKEN=$(cat shop.token)\n(echo id; seq 200000) >t.csv\nrqsql --database shop '.import t.csv t'\n"),
         "until curl": Run(after=f"{QUERY} shop 'SELECT min(id) FROM t'\n# 30001\n"),
@@ -201,7 +208,10 @@ def read(reader, pages, others=AS_WRITTEN):
         reader.new_shell()
         for commands, rule in examples(reader.c, page, rules, others):
             reader.c.need(rule.edit[0] in commands, f"this block of {page} has the text {rule.edit[0]!r}: {commands}")
-            reader.paste(rule.before + commands.replace(*rule.edit) + rule.after)
+            edited = commands.replace(*rule.edit)
+            if rule.shows_other_cluster:
+                edited = re.sub(r"^# .*\n", "", edited, flags=re.M)
+            reader.paste(rule.before + edited + rule.after)
 
 
 @contextmanager
