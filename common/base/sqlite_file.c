@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -55,13 +56,24 @@ static const char *suffix_in_use(const char *name) {
         return size_of(name, "-journal") >= 0 && is_locked(name, "", F_RDLCK) ? "-journal" : NULL;
 }
 
-const char *sqlite_file_lacks(const char *name) {
+static bool is_database(const char *name) {
         static const char magic[] = "SQLite format 3";
         char start[sizeof magic];
         RQ_CLEANUP(rq_closep) int fd = open_regular(name, "");
-        if (fd < 0 || read(fd, start, sizeof start) != sizeof start || memcmp(start, magic, sizeof magic) != 0)
-                return NULL;
-        return suffix_with_content(name);
+        return fd >= 0 && read(fd, start, sizeof start) == sizeof start && memcmp(start, magic, sizeof magic) == 0;
+}
+
+/* SQLite resolves symbolic links, so the WAL and the journal are next to a link's target. */
+rq_err sqlite_file_check_complete(const char *name, rq_buf *problem) {
+        char target[PATH_MAX];
+        const char *path = realpath(name, target) ?: name;
+        const char *suffix = is_database(path) ? suffix_with_content(path) : NULL;
+        if (suffix == NULL)
+                return RQ_OK;
+        return rq_buf_printf(problem, "%s may be incomplete: %s%s may hold recent commits or an unfinished "
+                             "transaction. Stop the programs that use it, and run: sqlite3 '%s' "
+                             "'PRAGMA wal_checkpoint(TRUNCATE)'. Or load a copy made with sqlite3's .backup",
+                             name, path, suffix, name) ?: RQ_EBUSY;
 }
 
 rq_err sqlite_file_check_replaceable(const char *name, rq_buf *problem) {

@@ -7,9 +7,9 @@
 #include "base/bytes.h"
 #include "base/err.h"
 
-/* Returns "-wal" or "-journal" if that file may hold recent commits or an unfinished transaction of the database.
- * NULL: the file is complete by itself, or is no SQLite database. */
-const char *sqlite_file_lacks(const char *name);
+/* Whether the file is complete by itself, or is no SQLite database. It is not if a WAL or journal may hold recent
+ * commits or an unfinished transaction. Errors: RQ_EBUSY, with a sentence; RQ_ENOMEM. */
+rq_err sqlite_file_check_complete(const char *name, rq_buf *problem);
 
 /* Whether a new database can get this name, which may exist. It cannot if a WAL or journal has content, or is in use.
  * Nothing is deleted: a WAL may have the only copy of a commit. Errors: RQ_EEXIST, with a sentence; RQ_ENOMEM. */

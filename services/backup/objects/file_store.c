@@ -412,6 +412,8 @@ static rq_err get(object_store *store, const char *key, object_meta *ret_meta, o
         if (piece == NULL)
                 return RQ_ENOMEM;
         rq_err r = open_object(store, key, &path, &fd, ret_meta, problem);
+        if (r >= 0)
+                r = sqlite_file_check_complete(path, problem);
         while (r >= 0) {
                 const ssize_t n = read(fd, piece, PIECE_BYTES);
                 if (atomic_load(&store->cancelled))

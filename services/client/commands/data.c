@@ -194,15 +194,14 @@ static void say_left_out(const char *name, const json_value *rows) {
 }
 
 bool load_file_is_whole(session *s, const char *name) {
-        const char *lacks = sqlite_file_lacks(name);
-        if (lacks == NULL)
-                return true;
-        session_error(s,
-                      "%s may be incomplete: %s%s may hold recent commits or an unfinished transaction. Stop the "
-                      "programs that use it, and run: sqlite3 '%s' 'PRAGMA wal_checkpoint(TRUNCATE)'. Or load a copy "
-                      "made with sqlite3's .backup",
-                      name, name, lacks, name);
-        return false;
+        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
+        const rq_err r = sqlite_file_check_complete(name, &problem);
+        const char *text = r == RQ_EBUSY ? (const char *) problem.data : rq_err_text(r);
+        if (r < 0 && s->as_rqlite)
+                session_warning(s, "%s", text);
+        else if (r < 0)
+                session_error(s, "%s", text);
+        return r >= 0 || s->as_rqlite;
 }
 
 static bool contains(rq_bytes text, const char *part) {
@@ -220,9 +219,27 @@ static void say_remedy(const session *s, rq_bytes error) {
                              "rqctl database create NAME --no-foreign-keys.\n", stderr);
 }
 
-static bool is_directory(const char *name) {
-        struct stat st;
-        return stat(name, &st) == 0 && S_ISDIR(st.st_mode);
+/* A commit or a checkpoint during the upload can leave the node with pages of two states. */
+static void warn_if_modified(const session *s, const char *name, const struct stat *before) {
+        struct stat now;
+        if (S_ISREG(before->st_mode) && stat(name, &now) == 0 &&
+            (now.st_mtim.tv_sec != before->st_mtim.tv_sec || now.st_mtim.tv_nsec != before->st_mtim.tv_nsec))
+                session_warning(s, "%s was modified during the load, so the loaded data may be incomplete. Stop the "
+                                   "programs that write to it, or load a copy", name);
+}
+
+/* A SQLite file doesn't record whether its application has enforced foreign keys. A user who may not query gets no
+ * warning. */
+static void warn_of_unenforced_keys(session *s) {
+        static const char sql[] = "SELECT 1 FROM pragma_foreign_keys AS p, sqlite_schema AS s WHERE NOT p.foreign_keys "
+                                  "AND s.type = 'table' AND s.rootpage > 0 AND "
+                                  "EXISTS (SELECT 1 FROM pragma_foreign_key_list(s.name)) LIMIT 1";
+        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
+        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
+        const json_value *rows = json_member(node_sql_read(s, rq_bytes_text(sql), true, &answer, &tree), "values");
+        if (rows != NULL && rows->first != NULL)
+                session_warning(s, "the file has foreign keys, but this database does not enforce them. To enforce "
+                                   "them, run rqctl foreign-keys on");
 }
 
 static void say_load_result(session *s, http_answer *answer, rq_bytes path, const char *name, const char *done) {
@@ -264,14 +281,15 @@ static void say_load_result(session *s, http_answer *answer, rq_bytes path, cons
 void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, const char *done) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(filep_close) FILE *file = skip > 0 ? first_lines_skip(name, skip) : fopen(name, "re");
-        if (!s->as_rqlite && (!transaction_lets_load(s) || !load_file_is_whole(s, name)))
+        if ((!s->as_rqlite && !transaction_lets_load(s)) || !load_file_is_whole(s, name))
                 return;
         if (file == NULL) {
                 session_error(s, "%s: %s", name,
                               errno == EILSEQ ? "--skip reads plain text only, in UTF-8" : strerror(errno));
                 return;
         }
-        if (is_directory(name)) {
+        struct stat st = {0};
+        if (stat(name, &st) == 0 && S_ISDIR(st.st_mode)) {
                 session_error(s, "nothing was loaded: %s is a directory. Pass a file", name);
                 return;
         }
@@ -288,6 +306,7 @@ void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, 
                 say_remedy(s, rq_buf_bytes(&answer.body));
                 return;
         }
+        warn_if_modified(s, name, &st);
         say_load_result(s, &answer, path, name, done);
 }
 

@@ -12,7 +12,8 @@ void command_boot(session *s, int count, char **words);
 bool node_can_import(session *s);
 /* Refuses a name whose WAL or journal SQLite would apply to a new file. False after a message. */
 bool backup_may_replace(session *s, const char *name);
-/* Refuses a SQLite file whose WAL or journal has part of its database. False after a message. */
+/* Refuses a SQLite file whose WAL or journal has part of its database. False after a message. As rqlite's shell, which
+ * loads such a file, it only warns. */
 bool load_file_is_whole(session *s, const char *name);
 /* Sends a file to path of the node, without its first rows (skip), and shows the answer. */
 void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, const char *done);

@@ -436,6 +436,19 @@ def stopped_by_ctrl_c(c):
             wait_for("%s leaves nothing" % words, 20, lambda: not os.listdir(place), 0.02)
 
 
+def a_file_that_is_in_use(c):
+    store = Store()
+    store.put(database(10, "wal"))
+    words = ("restore", "--from", store.config, "--to", os.path.join(store.folder, "new.db"))
+    with contextlib.closing(sqlite3.connect(os.path.join(store.objects, "db.sqlite"))) as live:
+        live.execute("DELETE FROM t")
+        live.commit()
+        code, said = command(c, *words)
+        c.check(code == 1 and "db.sqlite-wal may hold recent commits" in said, f"{code} {said}")
+    code, said = command(c, *words)
+    c.check(code == 0, f"after the program has closed it: {code} {said}")
+
+
 def each_backup_is_proven(c):
     """By the node that has made it, and by anybody who has the file with the configuration."""
     store = Store(interval="1s")
@@ -524,7 +537,7 @@ def flags_that_do_not_go_together(c):
 
 
 TESTS = [a_new_node, a_backup_whose_load_warns, three_new_nodes, the_leader_is_killed_meanwhile, rq_backup_is_killed_meanwhile, the_backup_comes_late, nothing_is_missing_before_the_restore,
-         it_goes_on_without, by_hand_into_it, what_is_no_backup, what_sqlite_lets_people_have, the_folder_of_a_node, killed_while_it_replaces, killed_while_it_replaces_a_part, stopped_by_ctrl_c, each_backup_is_proven, encrypted_ones, a_store_that_is_not_there, flags_that_do_not_go_together]
+         it_goes_on_without, by_hand_into_it, what_is_no_backup, what_sqlite_lets_people_have, the_folder_of_a_node, killed_while_it_replaces, killed_while_it_replaces_a_part, stopped_by_ctrl_c, a_file_that_is_in_use, each_backup_is_proven, encrypted_ones, a_store_that_is_not_there, flags_that_do_not_go_together]
 
 
 if __name__ == "__main__":

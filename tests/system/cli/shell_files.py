@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """rqsql's results in files and programs, and rows from there, as people who know sqlite3 and psql type it."""
 
+import concurrent.futures
 import contextlib
 import os
 import sqlite3
 import subprocess
 import sys
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -59,6 +61,12 @@ def whole_or_not(case):
     for command in (".restore live.db", ".boot live.db"):
         code, out, err = s.run(command + "\nSELECT count(*) AS n FROM t;\n", "-m", "csv")
         case.check(code == 1 and out == "n\n3\n" and "live.db-wal may hold recent commits" in err and "wal_checkpoint" in err, "%s: %d %r %r" % (command, code, out, err))
+    os.symlink("live.db", os.path.join(s.folder, "link.db"))
+    code, out, err = s.run(".restore link.db\n")
+    case.check(code == 1 and "live.db-wal may hold recent commits" in err, f"through a symbolic link: {code} {out!r} {err!r}")
+    os.symlink(s.program, os.path.join(s.folder, "rqlite"))
+    code, out, err = Shell(os.path.join(s.folder, "rqlite"), s.node, s.folder).run(".restore live.db\n")
+    case.check("Warning: live.db may be incomplete" in err, f"as rqlite's shell: {code} {out!r} {err!r}")
     live.execute("PRAGMA wal_checkpoint(TRUNCATE)")
     for command, wanted in ((".backup main main.db", ""), (".dump all.sql", ""), (".dump some.sql t", ""), (".dump t", ""), (".dump x.sql t,nope", "no table nope"), (".backup a b", "usage"),
                             (".dump a b c", "usage"), (".restore live.db", "")):
@@ -66,6 +74,18 @@ def whole_or_not(case):
         case.check(code == (1 if wanted else 0) and wanted in err, "%s: %d %r %r" % (command, code, out, err))
     case.check(sorted(n for n in os.listdir(s.folder) if n in ("main", "main.db", "a", "t", "x.sql", "some.sql")) == ["main.db", "some.sql"] and s.run(".tables\n")[1] == "late\n", "only what was meant is there")
     live.close()
+
+
+def a_file_that_changes_during_its_load(case):
+    s = shell_of(case)
+    s.run(".backup busy.db\n")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        load = pool.submit(s.run, ".restore busy.db\n")
+        while not load.done():
+            os.utime(os.path.join(s.folder, "busy.db"), ns=(time.time_ns(),) * 2)
+            time.sleep(0.0001)
+    case.check("busy.db was modified during the load" in load.result()[2], load.result())
+    case.check("Warning" not in s.run(".restore busy.db\n")[2], "a file at rest")
 
 
 def dumps_of_sqlite(case):
@@ -222,7 +242,7 @@ def large_groups(case):
                    "%s %s: %d %r %r, SQLite %s" % (schema, wrong, code, out[:200], err[:200], db.execute(ask).fetchone()))
 
 
-TESTS = [once_and_output, whole_or_not, dumps_of_sqlite, imports, programs, schemas, separators, files_of_windows, copies, wrong_copies, typed, large_groups]
+TESTS = [once_and_output, whole_or_not, a_file_that_changes_during_its_load, dumps_of_sqlite, imports, programs, schemas, separators, files_of_windows, copies, wrong_copies, typed, large_groups]
 
 
 if __name__ == "__main__":

@@ -85,7 +85,7 @@ export class Load {
   async start() {
     const file = /** @type {File} */ (this.file), table = this.tableLabel.hidden ? "" : this.table.value.trim();
     const replaces = this.kind === "sqlite" || (this.kind === "packed" && table === "");
-    if (replaces && !await confirmed(`Replace ${theDatabase()}?`, `A SQLite file replaces the whole database on all nodes. Back up first if you may need the current data.`, "Replace")) return;
+    if (replaces && !await confirmed(`Replace ${theDatabase()}?`, `A SQLite file replaces the whole database on all nodes. Back up first if you may need the current data. If a program has the file open, load a copy instead: commits in its -wal file are not uploaded.`, "Replace")) return;
     if (table !== "" && !await this.makeTable(table)) return;
     await fetch(urlOf("/db/load")); // so that the browser knows that it is to send its password, before it sends the file
     const sending = new XMLHttpRequest();
