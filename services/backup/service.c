@@ -301,10 +301,9 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
         return r;
 }
 
-static void on_good(void *arg, const char *name, bool is_verified) {
+static void on_upload_verified(void *arg, const char *name) {
         backup *b = arg;
-        if (is_verified)
-                on_times(b, (last_backups) { .verified_us = rq_clock_wall_us() });
+        on_times(b, (last_backups) { .verified_us = rq_clock_wall_us() });
         removal_begin(b->removal, name, uploader_clock(b->uploader));
 }
 
@@ -313,7 +312,7 @@ static void on_uploaded(void *arg, const char *name, const uint8_t digest[static
         if (b->prover != NULL)
                 prover_take(b->prover, name, digest);
         else
-                on_good(b, name, false);
+                removal_begin(b->removal, name, uploader_clock(b->uploader));
 }
 
 static rq_err open_continuous(backup *b) {
@@ -340,8 +339,8 @@ static rq_err open_uploader(backup *b) {
                 rq_log_warning("%s", b->config->target.warning);
         rq_err r = removal_new(options.loop, b->config, &b->removal);
         if (r >= 0 && b->config->verify)
-                r = prover_new(options.loop, &b->config->target, rq_service_folder_path(b->service), on_good, b,
-                               &b->prover);
+                r = prover_new(options.loop, &b->config->target, rq_service_folder_path(b->service),
+                               on_upload_verified, b, &b->prover);
         if (r >= 0)
                 r = store_watch_new(options.loop, &b->config->target.place, b->config->target.key, &b->watch);
         if (r >= 0)

@@ -19,6 +19,7 @@
 #include "log/log_fields.h"
 #include "node/node_link.h"
 #include "point_in_time/moment_proof.h"
+#include "restore/proof.h"
 #include "time/schedule.h"
 
 enum {
@@ -367,9 +368,9 @@ static void on_proven(work *w) {
                             p->found.index);
                 if (strncmp(p->found.base.chain, rq_uuid_text(&c->cluster_id, own), sizeof own - 1) == 0)
                         remove_old(c, &p->found.base);
-        } else if (w->err == RQ_ENOSPC) { /* it says nothing of the backup */
-                rq_log_notice("Cannot verify the continuous backup: %s", why);
-                remove_old(c, &c->chain.base);
+        } else if (w->err == RQ_ENOSPC) {
+                rq_log_event(LOG_WARNING, RQ_MSG_BACKUP_UNPROVEN,
+                             "Cannot verify the continuous backup: %s. " PROOF_NO_SPACE_ADVICE, why);
         } else if (w->err != RQ_ECANCELED) {
                 c->failed_proof_count++;
                 rq_log_event(LOG_ERR, RQ_MSG_BACKUP_UNPROVEN, "The continuous backup failed verification: %s", why);

@@ -5,6 +5,10 @@
 
 #include "full/fetch.h"
 
+/* Follows the cause, if the disk is too full for a verification. */
+#define PROOF_NO_SPACE_ADVICE \
+        "Retention deletes no backups until one is verified: free some space, and run rqctl backups now"
+
 typedef struct proof {
         int64_t at_ms;          /* when it was begun; Unix time */
         uint64_t duration_us;

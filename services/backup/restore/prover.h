@@ -12,10 +12,9 @@
 
 typedef struct prover prover;
 
-/* folder: of the service, borrowed, as target is. on_good: an object is verified, or there is too little space for
- * that, which says nothing against it. */
+/* folder: of the service, borrowed, as target is. */
 rq_err prover_new(rq_loop *loop, const backup_target *target, const char *folder,
-                  void (*on_good)(void *arg, const char *key, bool is_verified), void *arg, prover **ret_prover);
+                  void (*on_verified)(void *arg, const char *key), void *arg, prover **ret_prover);
 prover *prover_free(prover *p);
 void prover_stop(prover *p); /* it ends soon; only prover_free() may follow */
 

@@ -5,6 +5,7 @@ The full disk is a tmpfs, which needs root.
 """
 
 import calendar
+import base64
 import gzip
 import json
 import os
@@ -537,8 +538,66 @@ def a_full_disk(case):
         disks.remove()
 
 
-TESTS = [uploads_come_when_something_has_changed, backups_beside_each_other, none_goes_before_a_later_one_is_proven, leaders_change, a_leader_without_the_setting, backups_that_are_asked_for, a_copy_that_is_forgotten, killed_at_each_step, another_clusters_backup_is_kept, wrong_clocks, a_rolled_back_directory, two_clusters_in_one_folder, a_file_put_there_by_hand, a_cluster_that_has_written_more, the_doctor_looks, a_full_disk]
+def too_full_to_verify(case):
+    """Retention keeps the verified backups, full and continuous, until there is space to verify a newer one."""
+    def bases():
+        return [name for name in os.listdir(os.path.join(case.backups, "b.sqlite.continuous/base")) if not name.startswith(".")]
+
+    def fulls():
+        return [case.rows(name) for name in case.names() if STAMPED.match(name)]
+
+    def flags(key):
+        """A new key begins a new base backup."""
+        path = os.path.join(case.folder, key)
+        with open(path, "w", encoding="ascii") as f:
+            f.write(base64.b64encode(os.urandom(32)).decode())
+        return case.flags("24h", continuous=True, retention={"count": 1}, encryption_key_file=path)
+
+    def alarm():
+        return b"backup_unproven" in ask(node, "GET", "/status?key=alarms").body
+
+    def reload():
+        send_signal(node.find("rq-backup")[0], signal.SIGHUP)
+
+    disks = Disks(1, None)
+    try:
+        cluster = Cluster(case.args.rqd, 1, case.args.dir, [*case.args.flag, *case.flags("24h", timestamp=True, retention={"count": 1})], None, disks.data())
+        case.nodes.extend(cluster)
+        cluster.start()
+        node = cluster[0]
+        node.wait_ready()
+        execute(node, "CREATE TABLE t(a)", "INSERT INTO t VALUES(zeroblob(20000000))")
+        backed_up_now(case, node)
+        wait_for("a verified backup", 30, lambda: fulls() == [2] and status(node)["last_proof_object"] == case.names()[-1])
+        disks.leave(0, 16 << 20)
+        time.sleep(1.1)     # a name holds whole seconds
+        execute(node, "INSERT INTO t VALUES(1)")
+        subprocess.run([case.args.rqd, "backup-now", node.data_dir], capture_output=True, check=True, timeout=120)
+        wait_for("the alarm", 30, alarm)
+        case.stays("the verified backup is kept", 1, lambda: fulls() == [2, 3])
+        case.check("Retention deletes no backups" in node.log(), "the log says so")
+        disks.free(0)
+        time.sleep(1.1)
+        backed_up_now(case, node)
+        wait_for("retention to continue", 30, lambda: fulls() == [4] and not alarm())
+
+        flags("first")
+        reload()
+        wait_for("a verified base backup", 30, lambda: status(node).get("continuous", {}).get("proven_index"))
+        verified = bases()
+        disks.leave(0, 16 << 20)
+        flags("second")
+        reload()
+        wait_for("one that is not", 30, lambda: "free space" in status(node).get("continuous", {}).get("proof_error", ""))
+        case.stays("the verified base backup is kept", 1, lambda: set(bases()) > set(verified))
+    finally:
+        for node in case.nodes:
+            node.kill_tree()
+        disks.remove()
+
+
+TESTS = [uploads_come_when_something_has_changed, backups_beside_each_other, none_goes_before_a_later_one_is_proven, leaders_change, a_leader_without_the_setting, backups_that_are_asked_for, a_copy_that_is_forgotten, killed_at_each_step, another_clusters_backup_is_kept, wrong_clocks, a_rolled_back_directory, two_clusters_in_one_folder, a_file_put_there_by_hand, a_cluster_that_has_written_more, the_doctor_looks, a_full_disk, too_full_to_verify]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, Case, cases.arguments(__doc__).parse_args(),
-                        lambda test: mounts_missing() if test is a_full_disk else None))
+                        lambda test: mounts_missing() if test in (a_full_disk, too_full_to_verify) else None))
