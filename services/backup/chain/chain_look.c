@@ -64,3 +64,14 @@ rq_err chain_look(const chain_source *source, const char *chain, uint64_t near_u
                 *ret_end = end;
         return r;
 }
+
+rq_err chain_look_clock(const chain_source *source, chain_end *end, rq_buf *problem) {
+        RQ_CLEANUP(rq_buf_done) rq_buf records = {0}, damage = {0};
+        segment_facts facts;
+        if (!end->has_log)
+                return RQ_OK;
+        const rq_err r = chain_fetch_segment(source, &end->last, &facts, &records, &damage, problem);
+        if (r >= 0)
+                end->last_clock_us = facts.last_clock_us;
+        return r == RQ_EACCES || damage.size > 0 ? RQ_OK : r;
+}

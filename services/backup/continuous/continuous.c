@@ -98,11 +98,15 @@ static void say_shipped(continuous *c, uint64_t taken_bytes) {
                                rq_bytes_of(packed, rq__log_shipped__pack(&body, packed)), (rq_bytes) {0});
 }
 
-static void ask_for_log(continuous *c, uint64_t from, uint64_t previous_term) {
+/* Asks for the entries after this segment or base copy. NULL: for no more. clock_us: of its last entry; 0: unknown. */
+static void ask_for_log(continuous *c, const chain_name *after, uint64_t clock_us) {
         uint8_t packed[BODY_BYTES];
         Rq__LogFetch body = RQ__LOG_FETCH__INIT;
-        body.from_index = from;
-        body.previous_term = previous_term;
+        if (after != NULL) {
+                body.from_index = after->last + 1;
+                body.previous_term = after->term;
+                body.previous_clock_us = clock_us;
+        }
         (void) ipc_dealer_send(c->consensus, IPC_LOG_FETCH, 0,
                                rq_bytes_of(packed, rq__log_fetch__pack(&body, packed)), (rq_bytes) {0});
 }
@@ -127,7 +131,7 @@ static void wait_after(continuous *c, const char *what, const char *why) {
                      c->problem);
         segment_upload_stop(c->segments);
         base_upload_cancel(c->base);
-        ask_for_log(c, 0, 0);
+        ask_for_log(c, NULL, 0);
         enter(c, PHASE_WAITING, RETRY_US);
 }
 
@@ -192,12 +196,12 @@ static void list_extensions(continuous *c) {
         worker_add(c->log_worker, &l->work);
 }
 
-static void ship_behind(continuous *c, uint64_t index, uint64_t term) {
-        c->stored_index = index;
+static void ship_after(continuous *c, const chain_name *last, uint64_t clock_us) {
+        c->stored_index = last->last;
         c->taken_bytes = 0;
         enter(c, PHASE_SHIPPING, 0);
-        segment_upload_begin(c->segments, &c->id, index, term);
-        ask_for_log(c, index + 1, term);
+        segment_upload_begin(c->segments, &c->id, last->last, last->term);
+        ask_for_log(c, last, clock_us);
         say_shipped(c, 0);
         list_extensions(c);
 }
@@ -207,15 +211,18 @@ typedef struct looking {
         continuous *c;
         uint64_t number, near_us;
         chain_id id;             /* the cluster of it is given */
+        bool leads;
         chain_end end;
 } looking;
 
 static rq_err run_look(work *w, object_store *store, rq_buf *problem) {
         looking *l = (looking *) w;
         const rq_uuid cluster = l->id.cluster;
-        const rq_err r = chain_id_make(&cluster, l->c->o.key_file, &l->id, problem);
-        return r < 0 ? r : chain_look(&(chain_source) { .store = store, .key = l->c->o.key }, l->id.text, l->near_us,
-                                      &l->end, problem);
+        const chain_source source = { store, l->c->o.key, l->c->o.key_file };
+        rq_err r = chain_id_make(&cluster, source.key_file, &l->id, problem);
+        if (r >= 0)
+                r = chain_look(&source, l->id.text, l->near_us, &l->end, problem);
+        return r < 0 || !l->leads ? r : chain_look_clock(&source, &l->end, problem);
 }
 
 static void go_on(continuous *c) {
@@ -230,7 +237,7 @@ static void go_on(continuous *c) {
                 say_shipped(c, 0);
                 enter(c, PHASE_FOLLOWING, FOLLOW_US);
         } else if (last != NULL) {
-                ship_behind(c, last->last, last->term);
+                ship_after(c, last, end->last_clock_us);
         } else {
                 enter(c, PHASE_BASE, 0);
                 begin_base(c);
@@ -267,7 +274,7 @@ static void look_anew(continuous *c) {
         enter(c, PHASE_AWAY, 0);
         if (!ipc_dealer_is_up(c->consensus) || rq_uuid_is_zero(&c->cluster_id))
                 return;
-        ask_for_log(c, 0, 0);
+        ask_for_log(c, NULL, 0);
         say_shipped(c, 0); /* the log is kept from now on, however long the look takes */
         looking *l = calloc(1, sizeof *l);
         if (l == NULL) {
@@ -275,7 +282,8 @@ static void look_anew(continuous *c) {
                 return;
         }
         *l = (looking) { .work = { .run = run_look, .done = on_looked }, .c = c, .number = ++c->look,
-                         .id = { .cluster = c->cluster_id }, .near_us = c->searches_all ? 0 : entry_clock_us(c) };
+                         .id = { .cluster = c->cluster_id }, .leads = c->leads,
+                         .near_us = c->searches_all ? 0 : entry_clock_us(c) };
         enter(c, PHASE_LOOKING, 0);
         worker_add(c->log_worker, &l->work);
 }
@@ -447,7 +455,7 @@ static void on_base_end(void *arg, const chain_name *copy, uint64_t bytes, const
         c->base_count++;
         c->problem[0] = '\0';
         if (c->phase == PHASE_BASE)
-                ship_behind(c, copy->last, copy->term);
+                ship_after(c, copy, 0);
         else
                 base_audit_watch(c->audit, &c->id, copy->last);
         c->base_ceiling = base_upload_ceiling(c->base) > copy->last ? base_upload_ceiling(c->base) : 0;
@@ -501,13 +509,25 @@ static rq_err on_records(void *arg, const ipc_frame *frame) {
         return RQ_OK;
 }
 
+/* New entries would repeat the indexes of stored ones, and a restore could not tell the two histories apart. The
+ * stored one may also be the only copy of its writes. It is retried, because a node that has only lagged catches up. */
+static void refuse_other_history(continuous *c) {
+        char why[sizeof c->problem - 32];
+        (void) snprintf(why, sizeof why, "the destination ends with an entry (%" PRIu64 ") that this node never had, "
+                        "as after a rollback of its data directory. Restore that backup, or configure a new name or "
+                        "path for this one", c->stored_index);
+        wait_after(c, "no writes are archived", why);
+}
+
 /* Never papered over: what was stored ends there, and a new base copy begins behind the gap. */
 static rq_err on_lost(void *arg, const ipc_frame *frame) {
         continuous *c = arg;
         Rq__LogLost *m = rq__log_lost__unpack(NULL, frame->body.size, frame->body.data);
         if (m == NULL)
                 return RQ_EPROTO;
-        if (c->phase == PHASE_SHIPPING && !c->searches_all) { /* they may be stored under another date */
+        if (c->phase == PHASE_SHIPPING && m->diverged) {
+                refuse_other_history(c);
+        } else if (c->phase == PHASE_SHIPPING && !c->searches_all) { /* they may be stored under another date */
                 c->searches_all = true;
                 look_anew(c);
         } else if (c->phase == PHASE_SHIPPING) {
@@ -525,7 +545,7 @@ static rq_err on_lost(void *arg, const ipc_frame *frame) {
                 segment_upload_stop(c->segments);
                 base_upload_cancel(c->base);
                 if (c->chain.has_base && c->chain.base.last > c->stored_index) { /* it is beyond the gap */
-                        ship_behind(c, c->chain.base.last, c->chain.base.term);
+                        ship_after(c, &c->chain.base, 0);
                 } else {
                         enter(c, PHASE_BASE, 0);
                         begin_base(c);

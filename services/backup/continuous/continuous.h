@@ -1,6 +1,7 @@
 /* The continuous backup: on the node that leads, the committed log goes to the object store, segment by segment, behind
  * a base copy of the database. The stored objects show where the log ends, so the next leader goes on there. A log that
- * has a gap is never continued: there is an alarm, and another base copy.
+ * has a gap is never continued: there is an alarm, and another base copy. One whose last entry this node never had is
+ * left alone, with an alarm.
  * Has its own connections, threads and timers. Objects: docs/internals/disk-format-backup.md. */
 #ifndef RQ_BACKUP_CONTINUOUS_H
 #define RQ_BACKUP_CONTINUOUS_H

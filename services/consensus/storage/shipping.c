@@ -57,14 +57,32 @@ static void listen_to(struct shipping *s, ipc_link *link) {
         s->link = link;
 }
 
-static void send_lost(struct shipping *s, raft_index first, const char *reason) {
+static void send_lost(struct shipping *s, raft_index first, bool diverged, const char *reason) {
         uint8_t packed[BODY_BYTES];
         Rq__LogLost body = RQ__LOG_LOST__INIT;
         body.first_index = first;
+        body.diverged = diverged;
         body.reason = (char *) (uintptr_t) reason;
         s->streams = false;
         const size_t size = rq__log_lost__pack(&body, packed);
         (void) ipc_link_send(s->link, IPC_LOG_LOST, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
+}
+
+/* A node that starts from an old copy of its directory repeats terms and indexes, but not the entries' clocks. If the
+ * entry can't be read any more, its term decides. */
+static bool is_same_entry(struct shipping *s, raft_index index, raft_term term, uint64_t clock_us) {
+        RQ_CLEANUP(rq_buf_done) rq_buf ignored = {0};
+        const raft_trail *trail = raft_trail_of(node_raft(s->node));
+        rq_bytes record;
+        uint32_t count;
+        if (raft_trail_term_at(trail, index) != term)
+                return false;
+        if (clock_us == 0 || index == trail->base_index || index > storage_last_index(s->storage) ||
+            storage_read(s->storage, index, index, 0, &record, &count, &ignored) < 0)
+                return true;
+        const bool is_same = record_peek_clock_us(record.data) == clock_us;
+        storage_end_reading(s->storage);
+        return is_same;
 }
 
 rq_err shipping_on_fetch(struct shipping *s, ipc_link *link, const ipc_frame *frame) {
@@ -74,6 +92,7 @@ rq_err shipping_on_fetch(struct shipping *s, ipc_link *link, const ipc_frame *fr
                 return RQ_EPROTO;
         const raft_index from = body->from_index;
         const raft_term term = body->previous_term;
+        const uint64_t clock_us = body->previous_clock_us;
         rq_arena_reset(s->node->arena);
         listen_to(s, link);
         s->streams = false;
@@ -81,11 +100,11 @@ rq_err shipping_on_fetch(struct shipping *s, ipc_link *link, const ipc_frame *fr
                 return RQ_OK;
         const raft_trail *trail = raft_trail_of(node_raft(s->node));
         if (from - 1 < trail->base_index)
-                send_lost(s, trail->base_index + 1, "the log doesn't have these entries any more");
+                send_lost(s, trail->base_index + 1, false, "the log doesn't have these entries any more");
         else if (from - 1 > trail->last)
-                send_lost(s, trail->last + 1, "the log ends before them");
-        else if (raft_trail_term_at(trail, from - 1) != term)
-                send_lost(s, trail->base_index + 1, "the log has other entries there");
+                send_lost(s, trail->last + 1, true, "the log ends before them");
+        else if (!is_same_entry(s, from - 1, term, clock_us))
+                send_lost(s, trail->base_index + 1, true, "the log has other entries there");
         else {
                 s->streams = true;
                 s->next = from;
@@ -177,7 +196,7 @@ static void step(void *arg) {
                 return;
         s->sent_at_us = now_us;
         if (s->next <= raft_trail_of(node_raft(s->node))->base_index) {
-                send_lost(s, raft_trail_of(node_raft(s->node))->base_index + 1,
+                send_lost(s, raft_trail_of(node_raft(s->node))->base_index + 1, false,
                           "the log doesn't have these entries any more");
                 return;
         }
@@ -185,7 +204,7 @@ static void step(void *arg) {
         while (r >= 0 && s->next <= last && has_credit(s))
                 r = send_records(s, last);
         if (r < 0 && r != RQ_EFULL && r != RQ_ENOMEM && r != RQ_EPIPE)
-                send_lost(s, s->next + 1, "the log can't be read there");
+                send_lost(s, s->next + 1, false, "the log can't be read there");
 }
 
 static uint64_t next_deadline_us(const void *arg) {

@@ -69,7 +69,11 @@ void job_read_status(backup_job *j) {
                                 TEXT_OF(document_text(document_find(r.root, "store.leader"), "node_id")));
                 if (j->cluster[strspn(j->cluster, "0-")] == '\0') /* the node is in no cluster yet */
                         j->cluster[0] = '\0';
-                j->is_continuous = document_find(r.root, "auto_backups.continuous") != NULL;
+                const json_value *continuous = document_find(r.root, "auto_backups.continuous");
+                j->is_continuous = continuous != NULL;
+                if (document_is(json_member(continuous, "state"), "waiting"))
+                        session_warning(&j->c->s, "the continuous backup is failing: %.*s",
+                                        TEXT_OF(document_text(continuous, "error")));
         }
         http->timeout_ms = timeout_ms;
 }

@@ -25,7 +25,7 @@ void job_done(backup_job *j);
 
 /* Sets `reach`. is_required: waits for a leader. Otherwise, a failure is silent. */
 bool job_mark_log(backup_job *j, bool is_required);
-/* Sets the IDs and is_continuous, if a node responds. */
+/* Sets the IDs and is_continuous, if a node responds. Warns if that node cannot archive its writes. */
 void job_read_status(backup_job *j);
 
 /* Runs the task with the options of the command line, and prints its warnings. */

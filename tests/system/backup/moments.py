@@ -13,6 +13,7 @@ import json
 import os
 import random
 import re
+import shutil
 import signal
 import sqlite3
 import subprocess
@@ -450,6 +451,62 @@ def a_clock_that_was_reset(c):
     c.check(code == 0 and re.findall(r"entries \d+ to (\d+)", said) == [str(c.stored_index())], "the log is one range: " + said)
 
 
+def a_rolled_back_directory_archives_nothing(c):
+    """Its entries repeat the indexes and terms of the archived ones."""
+    def archive():
+        return json.loads(ask(node, "GET", "/status").body).get("auto_backups", {}).get("continuous", {})
+
+    def stored():
+        return sorted(glob.glob(c.objects + "/*.continuous/**", recursive=True))
+
+    def run(command, value, count):
+        node.command = command
+        node.start()
+        node.wait_ready()
+        return [execute(node, ["INSERT INTO t(v) VALUES(?)", value], params="raft_index")["raft_index"] for _ in range(count)][-1]
+
+    def roll_back():
+        node.stop()
+        shutil.rmtree(node.data_dir)
+        shutil.copytree(copy, node.data_dir)
+
+    def is_refused(what):
+        wait_for(what, STORED, lambda: "rollback of its data directory" in archive().get("error", "") or stored() != before, 0.05)
+        c.need(stored() == before, f"{what}: it has added to the other history")
+        wait_for("the alarm", STORED, lambda: b"no writes are archived" in ask(node, "GET", "/status?key=alarms").body, 0.05)
+
+    c.write_config()
+    node = c.node("n1")
+    node.wait_ready()
+    execute(node, *SCHEMA)
+    node.stop()
+    plain, copy = node.command, os.path.join(node.work_dir, "copy")
+    archiving = [*plain[:-1], "-auto-backup", c.config, plain[-1]]
+    shutil.copytree(node.data_dir, copy, ignore=shutil.ignore_patterns("run"))
+    run(archiving, "original", 1)
+    wait_for("a base backup", STORED, lambda: archive().get("base_copies"), 0.05)
+    last = [execute(node, "INSERT INTO t(v) VALUES('original')", params="raft_index")["raft_index"] for _ in range(19)][-1]
+    wait_for("the archive", STORED, lambda: c.stored_index() >= last, 0.05)
+    roll_back()
+    before = stored()
+
+    run(archiving, "rolled back", 1)
+    is_refused("a log that is shorter than the archive")
+    listing = [os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", node.address(), "backups", "--from", c.config]
+    wait_for("rqctl's warning", STORED, lambda: b"Warning: the continuous backup is failing" in subprocess.run(listing, capture_output=True, check=False, timeout=60).stderr)
+    roll_back()
+    run(plain, "rolled back", 40)
+    node.stop()
+    last = run(archiving, "rolled back", 1)
+    is_refused("a log that has passed the archive's end in the same term")
+    c.check(query(c.restore("original", "--to-index", str(c.stored_index())), "SELECT v, count(*) FROM t GROUP BY v") == [("original", 20)], "the archived history")
+
+    c.write_config(sub={"dir": c.objects, "name": "new.sqlite.gz"})
+    signal_all(node.find("rq-backup"), signal.SIGHUP)
+    wait_for("the archive under a new name", STORED, lambda: archive().get("proven_index", 0) >= last, 0.05)
+    c.check(query(c.restore("new", "--latest"), "SELECT v, count(*) FROM t GROUP BY v") == [("rolled back", 41)], "the new history")
+
+
 def main():
     parser = cases.arguments(__doc__)
     parser.add_argument("--seconds", type=float, default=15.0)
@@ -459,7 +516,7 @@ def main():
     args = parser.parse_args()
     print("seed %d" % args.seed, flush=True)
     return cases.main([any_moment_comes_back, peers_of_the_backup_are_killed, a_gap_is_told, followers_keep_up_with_fast_writes, a_key_and_a_kept_time, a_point_in_time_to_a_file,
-                       a_clock_that_was_reset], Case, args)
+                       a_clock_that_was_reset, a_rolled_back_directory_archives_nothing], Case, args)
 
 
 if __name__ == "__main__":
