@@ -14,6 +14,7 @@
 #include "commands/rejoining.h"
 #include "config/last_run.h"
 #include "config/rqd_commands.h"
+#include "context/config.h"
 #include "io/read_only_io.h"
 #include "io/succession_file.h"
 #include "log/log.h"
@@ -23,6 +24,7 @@
 typedef struct wish {
         bool yes, force, rejoin, rebuild;
         survivor_options node;
+        rq_tls *tls;             /* between nodes; NULL: none */
         char dir_path[PATH_MAX]; /* node.dir_path points here */
 } wish;
 
@@ -76,7 +78,7 @@ static rq_err recover_alone(survivor *s, const wish *w) {
                             succession_names(&known, &f->cluster_id),
                    is_alone = f->membership.count == 1 && self != NULL && self->voter && !behind,
                    changes = !is_alone || s->why_rebuilt != NULL || s->replay.taken_count > 0;
-        roll_call(&f->membership, &f->cluster_id, roll, &witness);
+        roll_call(&f->membership, &f->cluster_id, w->tls, roll, &witness);
         recovery_plan_print(s, roll, &witness, changes);
         if (witness_is_beyond_reach(s, &witness)) /* it never votes for this node */
                 roll[witness.place] = ROLL_ABSENT;
@@ -111,10 +113,10 @@ static rq_err recover_alone(survivor *s, const wish *w) {
 }
 
 /* The cluster is well, and this node alone isn't: it gets its data from the others. */
-static rq_err rebuild(int data_fd, const survivor *s, bool force) {
+static rq_err rebuild(int data_fd, const survivor *s, const wish *w) {
         const founding *f = &s->f;
         roll_answer roll[MEMBERSHIP_COUNT_MAX];
-        roll_call(&f->membership, &f->cluster_id, roll, NULL);
+        roll_call(&f->membership, &f->cluster_id, w->tls, roll, NULL);
         if (f->membership.count < 2)
                 return rq_log_error(RQ_ECONFIG, "This node knows no other member to copy from. Nothing was changed. To "
                                                 "recover it from its own files: rqd recover %s", s->o.data_dir);
@@ -123,7 +125,7 @@ static rq_err rebuild(int data_fd, const survivor *s, bool force) {
                                                "needed. Nothing was changed. First start the nodes that are down");
         /* A witness that was full has dropped writes, and no greeting says whether the other full node has them. */
         const member *witness = membership_witness(&f->membership);
-        if (!force && witness != NULL && !rq_uuid_equal(&witness->disk_uuid, &f->identity.disk_uuid))
+        if (!w->force && witness != NULL && !rq_uuid_equal(&witness->disk_uuid, &f->identity.disk_uuid))
                 return rq_log_error(RQ_EAGAIN, "Beside a witness, this node alone may have the last writes: nothing "
                                                "was changed. Run rqctl status on another full node. If a full node "
                                                "leads while this one is stopped, run: rqd recover --rebuild --force %s",
@@ -198,7 +200,7 @@ static int run(wish *w) {
                 w->node.backup_file = "";
         rq_err r = survivor_examine(&s, &w->node);
         if (r >= 0)
-                r = w->rebuild ? rebuild(data_fd, &s, w->force) : recover_alone(&s, w);
+                r = w->rebuild ? rebuild(data_fd, &s, w) : recover_alone(&s, w);
         return r < 0 ? RQ_EXIT_FAILURE : 0;
 }
 
@@ -245,12 +247,23 @@ static rq_err load_config(int argc, char **argv, rq_config **ret_config, rq_buf 
         return rq_config_load_last_run("rqd recover", argc, &argv, ret_config, &action, problem);
 }
 
+/* Broken certificates must not prevent a recovery. */
+static rq_tls *load_tls(const rq_config *config) {
+        RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
+        consensus_config c;
+        rq_tls *tls = NULL;
+        if (consensus_config_read(config, &c) >= 0 && consensus_config_tls(&c, &tls, &problem) == RQ_ECONFIG)
+                rq_log_warning("Cannot query the other members: %.*s", (int) problem.size, (const char *) problem.data);
+        return tls;
+}
+
+static void wish_done(wish *w) { w->tls = rq_tls_free(w->tls); }
 static void config_freep(rq_config **config) { *config = rq_config_free(*config); }
 
 int recovery_main(int argc, char **argv) {
         RQ_CLEANUP(config_freep) rq_config *config = NULL;
         RQ_CLEANUP(rq_buf_done) rq_buf problem = {0};
-        wish w = {0};
+        RQ_CLEANUP(wish_done) wish w = {0};
         rq_log_open("rqd recover", RQ_LOG_PLAIN, LOG_INFO);
         for (int i = 1; i < argc; i++)
                 if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
@@ -274,6 +287,7 @@ int recovery_main(int argc, char **argv) {
                         .run_dir = rq_config_run_dir(config), .backup_file = rq_config_string(config, "auto-backup"),
                         .raft_addr = rq_config_raft_adv_addr(config),
                 };
+                w.tls = load_tls(config);
         }
         return w.node.data_dir != NULL ? run(&w) : RQ_EXIT_OK;
 }

@@ -2,11 +2,15 @@
 
 #include <errno.h>
 #include <netdb.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <poll.h>
+#include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "peer/peer_message.h"
 
@@ -19,13 +23,15 @@ enum {
 
 typedef struct call {
         uint32_t place;
-        bool connected;
+        bool connected, has_spoken;
+        SSL *ssl; /* NULL: without TLS */
         size_t size;
         uint8_t data[GREETING_BYTES_MAX];
 } call;
 
 typedef struct calls {
         const rq_uuid *cluster_id;
+        rq_tls *tls;
         roll_answer *roll;
         roll_witness witness;
         size_t count;
@@ -48,7 +54,10 @@ static void dial(calls *c, uint32_t place, const char *address) {
                         (void) close(fd);
                         continue;
                 }
-                c->v[c->count] = (call) { .place = place };
+                SSL *ssl = NULL;
+                if (c->tls != NULL)
+                        (void) rq_tls_connect(c->tls, host, &ssl); /* without it, the member stays mute */
+                c->v[c->count] = (call) { .place = place, .ssl = ssl };
                 c->fds[c->count++] = (struct pollfd) { .fd = fd, .events = POLLOUT };
         }
         freeaddrinfo(list);
@@ -78,8 +87,37 @@ static void hang_up(calls *c, size_t i, roll_answer said) {
         roll_answer *known = &c->roll[c->v[i].place];
         if (*known == ROLL_ABSENT || said == ROLL_PRESENT)
                 *known = said;
+        SSL_free(RQ_TAKE(c->v[i].ssl, NULL));
         (void) close(c->fds[i].fd);
         c->fds[i].fd = -1;
+}
+
+/* Sends the ClientHello, but reads nothing yet: the first byte of the response tells whether the member has TLS. */
+static void begin_handshake(SSL *ssl, int fd) {
+        SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new_socket(fd, BIO_NOCLOSE));
+        (void) SSL_connect(ssl);
+        (void) SSL_set_rfd(ssl, fd);
+}
+
+/* Reads more of the greeting. Errors: RQ_EAGAIN, RQ_EPIPE (the connection has ended), RQ_ETLS. */
+static rq_err receive(call *one, int fd) {
+        uint8_t *to = one->data + one->size;
+        const size_t capacity = sizeof one->data - one->size;
+        if (!one->has_spoken && recv(fd, to, 1, MSG_PEEK) == 1) {
+                one->has_spoken = true;
+                if (*to == (PEER_MAGIC & 0xff)) /* a member without TLS, as with -node-tls-transition */
+                        SSL_free(RQ_TAKE(one->ssl, NULL));
+        }
+        ERR_clear_error();
+        const ssize_t n = one->ssl != NULL ? SSL_read(one->ssl, to, (int) capacity) : recv(fd, to, capacity, 0);
+        if (n > 0) {
+                one->size += (size_t) n;
+                return RQ_OK;
+        }
+        if (one->ssl != NULL ? SSL_get_error(one->ssl, (int) n) == SSL_ERROR_WANT_READ
+                             : n < 0 && (errno == EAGAIN || errno == EINTR))
+                return RQ_EAGAIN;
+        return one->ssl != NULL && one->has_spoken ? RQ_ETLS : RQ_EPIPE;
 }
 
 static void listen_to(calls *c, size_t i) {
@@ -94,23 +132,25 @@ static void listen_to(calls *c, size_t i) {
                 }
                 one->connected = true;
                 c->fds[i].events = POLLIN;
+                if (one->ssl != NULL)
+                        begin_handshake(one->ssl, c->fds[i].fd);
                 return;
         }
-        const ssize_t n = recv(c->fds[i].fd, one->data + one->size, sizeof one->data - one->size, 0);
-        if (n < 0 && (errno == EAGAIN || errno == EINTR))
-                return;
-        if (n <= 0) {
-                hang_up(c, i, ROLL_ABSENT);
-                return;
-        }
-        one->size += (size_t) n;
-        if (read_greeting(c, one, &said) >= 0)
-                hang_up(c, i, said);
+        rq_err r;
+        while ((r = receive(one, c->fds[i].fd)) >= 0)
+                if (read_greeting(c, one, &said) >= 0) {
+                        hang_up(c, i, said);
+                        return;
+                }
+        if (r != RQ_EAGAIN)
+                hang_up(c, i, r == RQ_ETLS ? ROLL_MUTE : ROLL_ABSENT);
 }
 
-void roll_call(const membership *members, const rq_uuid *cluster_id,
+void roll_call(const membership *members, const rq_uuid *cluster_id, rq_tls *tls,
                roll_answer ret_roll[static MEMBERSHIP_COUNT_MAX], roll_witness *ret_witness) {
-        calls c = { .cluster_id = cluster_id, .roll = ret_roll };
+        calls c = { .cluster_id = cluster_id, .tls = tls, .roll = ret_roll };
+        if (tls != NULL)
+                (void) signal(SIGPIPE, SIG_IGN); /* OpenSSL writes without MSG_NOSIGNAL */
         for (uint32_t i = 0; i < MEMBERSHIP_COUNT_MAX; i++)
                 ret_roll[i] = ROLL_ABSENT;
         for (uint32_t i = 0; i < members->count; i++)

@@ -4,11 +4,12 @@
 #define RQ_CONSENSUS_ROLL_CALL_H
 
 #include "core/membership.h"
+#include "tls/tls.h"
 
 typedef enum roll_answer {
-        ROLL_ABSENT,  /* nobody roll, or a node that is in another cluster or none */
+        ROLL_ABSENT,  /* nobody responds, or a node that is in another cluster or none */
         ROLL_PRESENT, /* a node of the cluster answers */
-        ROLL_MUTE,    /* somebody roll, and says nothing: a node with TLS speaks to nodes only */
+        ROLL_MUTE,    /* somebody accepts the connection, but is silent, or the TLS handshake fails */
 } roll_answer;
 
 /* What the witness says of its log. All is 0 if none answers. */
@@ -18,8 +19,8 @@ typedef struct roll_witness {
 } roll_witness;
 
 /* Takes up to two seconds, and longer only to resolve names. The own address is called, too: this node is stopped, so
- * whoever answers there has the original of this folder. ret_witness may be NULL. */
-void roll_call(const membership *members, const rq_uuid *cluster_id,
+ * whoever answers there has the original of this folder. tls and ret_witness may be NULL. */
+void roll_call(const membership *members, const rq_uuid *cluster_id, rq_tls *tls,
                roll_answer ret_roll[static MEMBERSHIP_COUNT_MAX], roll_witness *ret_witness);
 
 /* Whether a majority of the voters can be there, once this node is started, too. */

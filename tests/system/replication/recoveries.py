@@ -540,7 +540,7 @@ def twice(c):
 
 
 def with_tls(c):
-    """Nodes with TLS speak to nodes only: the command counts one that says nothing as there."""
+    """The command uses the node's certificate. Without a usable one, it counts a member that says nothing as there."""
     with tempfile.TemporaryDirectory(dir=c.args.dir) as folder:
         make_certificates(folder)
         at = lambda name: os.path.join(folder, name)
@@ -549,7 +549,11 @@ def with_tls(c):
         c.same_everywhere(nodes)
         nodes[0].stop()
         code, text = c.rqd(nodes[0], "--yes")
-        c.check(code == 1 and "doesn't say who" in text and "a majority of the voters is there" in text, "beside a majority: %d %s" % (code, text))
+        c.check(code == 1 and text.count("voter: answers") == 2 and "a majority of the voters is there" in text, f"next to a majority: {code} {text}")
+        make_certificates(at("other"))
+        for flags in (("-node-key", at("n1-key.pem"), "-node-ca-cert", at("other/ca.pem")), ("-node-key", at("missing.pem"))):
+            code, text = c.rqd(nodes[0], "--yes", "-node-cert", at("n1.pem"), *flags)
+            c.check(code == 1 and "doesn't say who" in text and "a majority of the voters is there" in text, f"with {flags}: {code} {text}")
         recovered(c, nodes, nodes[0])
         for node in nodes[1:]:
             node.start()

@@ -13,6 +13,7 @@ import signal
 import statistics
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 
@@ -24,6 +25,7 @@ from cluster_nodes import PATIENT, Cluster, Refused, ask, document, execute, lau
 from durability.disks import build_stall
 from backup.moments import stored_index
 from rqnode import HttpFailure
+from replication.node_tls import make_certificates
 from replication.snapshots import node_rss
 from replication.upgrade import RELEASED, build_released
 
@@ -669,12 +671,26 @@ def the_disk_of_the_witness_is_full(c):
         subprocess.run(["umount", "-l", place], check=False)
 
 
+def recover_queries_it_with_tls(c):
+    with tempfile.TemporaryDirectory(dir=c.args.dir) as folder:
+        make_certificates(folder)
+        leader, other, witness = c.three(SMALL_LOG, ["-node-cert", folder + "/n1.pem", "-node-key", folder + "/n1-key.pem", "-node-ca-cert", folder + "/ca.pem", "-node-verify-client"])
+        other.kill_tree()
+        c.fill(leader, 1024)
+        wait_writes(leader, "alone")
+        leader.kill_tree()
+        comes_to_say(c, "rqd recover", lambda: program(c, "rqd", "recover", other.data_dir)[1], lambda plan: "The witness knows of" in plan and "all are given up" in plan)
+        code, said = program(c, "rqd", "recover", "--yes", other.data_dir)
+        c.check(code == 0, f"a witness that can't complete the survivor counts for a majority: {said}")
+        c.check("the connection from" not in witness.log(), f"the query makes the witness warn: {witness.log()}")
+
+
 ROOT_TESTS = [the_full_nodes_lose_each_other, the_disk_of_the_witness_is_full]
 TESTS = [each_one_dies, the_witness_completes_the_survivor, a_new_leader_spares_it_a_large_write,
          a_large_write_that_it_needs_is_announced, writes_fit_its_memory, the_witness_is_full, a_full_witness_stops_writes,
          the_witness_loses_its_disk, a_witness_joins_and_members_change, both_full_nodes_are_lost, it_joins_a_restored_cluster,
          it_votes_once_all_have_its_key, a_clock_of_1970, the_disk_of_the_witness_stalls, it_stays_small_and_quiet,
-         the_seal_needs_no_chacha_of_openssl, a_failed_seal_raises_an_alarm, an_older_member_refuses_it, *ROOT_TESTS]
+         the_seal_needs_no_chacha_of_openssl, a_failed_seal_raises_an_alarm, an_older_member_refuses_it, recover_queries_it_with_tls, *ROOT_TESTS]
 
 
 def main():
