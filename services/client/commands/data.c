@@ -267,15 +267,22 @@ static void say_load_result(session *s, http_answer *answer, rq_bytes path, cons
                 if (json_member(result, "columns") != NULL)
                         say_left_out(name, json_member(result, "values"));
         }
+        /* Only SQL and rows have a result. */
+        const bool is_database = results == NULL || results->first == NULL,
+                   is_sql = !is_database && rq_bytes_equal(path, rq_bytes_text("db/load"));
+        if (is_sql && !s->as_rqlite)
+                done = "SQL file loaded successfully.";
         if (s->as_rqlite && error == NULL && rows != NULL)
                 (void) printf("rows affected: %.*s\n%s\n", (int) rows->text.size, (const char *) rows->text.data, done);
-        else if (error == NULL && rows != NULL && !rq_bytes_equal(path, rq_bytes_text("db/load")))
+        else if (error == NULL && rows != NULL && !is_sql)
                 /* The count of an SQL file is only that of its last statement. */
                 (void) fprintf(session_notes(s), "%s %.*s row%s affected.%s\n", done,
                                (int) rows->text.size, (const char *) rows->text.data,
                                rq_bytes_equal(rows->text, rq_bytes_text("1")) ? "" : "s", target_database_find(s).note);
         else if (error == NULL)
                 (void) fprintf(session_notes(s), "%s%s\n", done, target_database_find(s).note);
+        if (is_database && !s->as_rqlite)
+                warn_of_unenforced_keys(s);
 }
 
 void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, const char *done) {

@@ -134,12 +134,21 @@ def a_copy_and_a_point_in_time(c):
 
     c.expect(0, "", "rqctl database drop shop --yes")
     c.check("database undrop shop" in c.expect(1, "did not exist at that point", "rqctl backups restore shop"), "no hint about the drop")
+    time.sleep(max(0, a_second_later - time.monotonic()))     # a database's creation time has whole seconds
     result = json.loads(c.expect(0, "", f"rqctl --json backups restore shop --to-time {before}"))
     c.check(result["created"] and (result["tables"], result["rows"]) == (1, 2) and c.items("shop") == ["tea", "cups"], f"a dropped one: {result}")
+    c.answering(b"n", 1, "may be another tenant's", f"rqctl backups restore shop --to-time {before}")
     c.sql("default", ORDERS)
     c.expect(0, "2 rows", "rqctl backups restore default --as first")
     c.check(c.status(c.ports[0], "/databases/first", "store.settings")["foreign_keys"] is False, "the default database's settings")
     c.expect(0, "2 rows", "rqctl backups restore default --yes")
+
+    (c.root / "keys.sql").write_text("CREATE TABLE lines(item REFERENCES orders);")
+    c.expect(0, "SQL file loaded successfully", "rqctl --database first load keys.sql --yes")
+    c.expect(0, "", "rqctl --database first backup keys.db")
+    c.expect(0, "this database does not enforce them", "rqctl --database first load keys.db --yes")
+    c.expect(0, "", "rqctl database create strict")
+    c.check("Warning" not in c.expect(0, "Database restored successfully", "rqctl --database strict load keys.db --yes"), "foreign keys that are enforced")
     wait_for("the temporary files are gone", 10, lambda: not any(c.temporary.iterdir()))
 
 

@@ -1,8 +1,10 @@
 """What an edit on the console's page Data must never do: be written twice, meet another row or column, or lose a type, a digit
 or a byte. console.py runs these cases."""
 
+import contextlib
 import os
 import random
+import sqlite3
 import struct
 
 from cluster_nodes import execute, query
@@ -85,6 +87,16 @@ def tables_made_for_a_load(c):
     b.one(".progress", "line 200002")
     b.wait("only the refused load's table is dropped", lambda: query(node, "SELECT name FROM sqlite_schema") == [("kept",)])
     c.check(query(node, "SELECT * FROM kept") == [("7", 1)], "the load whose response was lost")
+
+    path = os.path.join(node.work_dir, "keys.db")
+    with contextlib.closing(sqlite3.connect(path)) as db:
+        db.executescript("CREATE TABLE parent(id INTEGER PRIMARY KEY); CREATE TABLE child(parent REFERENCES parent)")
+    b.nth("#load-file").send_keys(path)
+    b.one(".choice", "keys.db")
+    b.press(".choice button", "Load")
+    b.one("dialog", "-wal file")
+    b.press("dialog button", "Replace")
+    b.one(".progress", "does not enforce them")
 
 
 def exact_values(c):

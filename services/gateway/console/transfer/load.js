@@ -5,7 +5,7 @@ import { FILE_TYPE, urlOf } from "../base/api.js";
 import { confirmed } from "../base/dialog.js";
 import { bytes, counted, seconds } from "../base/format.js";
 import { readCatalog } from "../schema/catalog.js";
-import { run } from "../sql/run.js";
+import { run, tagged } from "../sql/run.js";
 import { quoted } from "../sql/scan.js";
 import { kindOf, tableOf } from "./kind.js";
 import { Preview } from "./preview.js";
@@ -23,6 +23,14 @@ const MAY_BE_LOADED = new Set(["", "INTERNAL", "OUTCOME_UNKNOWN", "ALREADY_APPLI
 /** The browser joins repeated headers with commas, so this reads the body. @param {XMLHttpRequest} sent @returns {string[]} */
 function warningsOf(sent) {
   return sent.status === 200 && sent.getResponseHeader("X-Rq-Warning") !== null ? JSON.parse(sent.responseText).warnings ?? [] : [];
+}
+
+const UNENFORCED_KEYS = tagged("SELECT 1 FROM pragma_foreign_keys AS p, sqlite_schema AS s WHERE NOT p.foreign_keys AND s.type = 'table' AND s.rootpage > 0 AND EXISTS (SELECT 1 FROM pragma_foreign_key_list(s.name)) LIMIT 1");
+
+/** A SQLite file doesn't record whether its application has enforced foreign keys. @returns {Promise<string[]>} */
+async function keyWarnings() {
+  const { results } = await run(JSON.stringify([UNENFORCED_KEYS])).catch(() => ({ results: [] }));
+  return results[0]?.length > 0 ? ["the file has foreign keys, but this database does not enforce them. To enforce them, run rqctl foreign-keys on"] : [];
 }
 
 /**
@@ -98,11 +106,12 @@ export class Load {
       this.progress.wait("Uploaded. Applying …");
     };
     sending.onabort = () => this.end("Stopped. Nothing was loaded, unless the upload had finished.", true, !isUploaded);
-    sending.onloadend = () => {
+    sending.onloadend = async () => {
       if (sending.readyState !== XMLHttpRequest.DONE || this.button.disabled === false) return;
       const { text, isError, isRefused } = outcome(sending);
       const took = isError ? "" : ` It took ${seconds((performance.now() - this.progress.since) / 1000)}.`;
-      this.end(text + took + warningsOf(sending).map((warning) => ` Warning: ${warning}.`).join(""), isError, isRefused);
+      const warnings = [...warningsOf(sending), ...(replaces && !isError ? await keyWarnings() : [])];
+      this.end(text + took + warnings.map((warning) => ` Warning: ${warning}.`).join(""), isError, isRefused);
       if (!isError) readCatalog().catch(() => {});
     };
     this.button.disabled = true;
