@@ -130,14 +130,17 @@ export class DataGrid extends Grid {
    * @param {number} [width]
    */
   put(valueAt, height = 1, width = 1) {
-    const { table, places, rows, changes } = this.sheet, { top, bottom, left, right } = this.selection(), isOne = height * width === 1, cells = [];
+    const { table, fields, places, rows, changes } = this.sheet, { top, bottom, left, right } = this.selection(), isOne = height * width === 1, cells = [];
     for (let row = top; row <= (isOne ? bottom : top + height - 1) && row < rows.length; row++) {
       for (let column = left; column <= (isOne ? right : left + width - 1) && column < places.length; column++) {
         const cell = isOne ? valueAt(0, 0, row, column) : valueAt(row - top, column - left, row, column);
         if (cell) cells.push({ row: rows[row], place: places[column], cell });
       }
     }
-    changes.set(table, cells);
+    // A commit can detect somebody else's edit only in a value that was read in full.
+    const isBlind = cells.some(({ row, place }) => isPartial(row.cells[place]) && !changes.typed(row, fields[place]) && changes.refusal(table, row, fields[place]) === "");
+    if (isBlind) this.does.refuse("Nothing was changed: a selected value is truncated. Press Space to load it.");
+    else changes.set(table, cells);
   }
 
   /** Cells of this page keep their types. Other text with tabs is a block of cells, as spreadsheets give it. @param {ClipboardEvent} event */
@@ -176,7 +179,7 @@ export class DataGrid extends Grid {
     if (!own) return;
     const cell = this.cells(row)[column], refusal = changes.refusal(table, own, fields[place]);
     const isLong = /^(text|blob)$/.test(cell.type) && (textOf(cell).length > LONG || /[\r\n\ufffd]/.test(textOf(cell)));
-    if (refusal !== "" || cell.size !== undefined || (typed === undefined && isLong)) {
+    if (refusal !== "" || isPartial(cell) || (typed === undefined && isLong)) {
       this.does.look(refusal === "");
       return;
     }

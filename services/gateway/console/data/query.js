@@ -264,8 +264,8 @@ export async function readValue(table, row, place) {
 }
 
 /**
- * A condition that holds for this row alone, and only while it is as it was read. Of a value that came in part, and of text that
- * isn't UTF-8, the size is compared.
+ * A condition that holds for this row alone, and only while it is as it was read. Of a value that came in part, the size and that
+ * part are compared. Of text that isn't UTF-8, only the size is.
  * @param {Table} table
  * @param {Row} row
  */
@@ -274,7 +274,8 @@ export function asItWas(table, row) {
   const values = fieldsOf(table).flatMap((c, i) => {
     const cell = row.cells[i], name = quoted(c.name);
     if (c.hidden !== 0 || (table.key.includes(c.name) && (exactly === "" || cell.type !== "text"))) return [];
-    if (isPartial(cell)) return [`octet_length(${name}) = ${row.sizes[i]}`];
+    const sized = `octet_length(${name}) = ${row.sizes[i]}`;
+    if (isPartial(cell)) return isDoubtful(cell) ? [sized] : [sized, `substr(${name}, 1, ${BEGINNING}) IS ${literalOf(cell)}`];
     return [`${name} IS ${literalOf(cell)}${cell.type === "text" ? exactly : ""}`];
   });
   return [...byKey(table, row), ...values].join(" AND ");
