@@ -123,8 +123,8 @@ const control_task task_table[] = {
         { .name = "access import", .arguments = "FILE",
           .help = "replace roles, users and JWT keys with an export (- for stdin)", .run = control_access_import,
           .least = 1, .most = 1,
-          .question = "Import %s? Roles, users and JWT keys that it does not list are deleted (see access " "diff).",
-          .asks = true },
+          .question = "Import %s? Roles, users and JWT keys that it does not list are deleted, and an old "
+          "export undoes later revocations of grants and keys (see access diff).", .asks = true },
         { .name = "whoami", .arguments = "", .help = "show your own permissions and privileges",
           .run = control_whoami },
         { .name = "role list", .arguments = "[ROLE]", .help = "list roles and their grants", .run = control_role_list,

@@ -90,6 +90,9 @@ void control_access_import(control *c, int count, char **words) {
         if (body_read_file(c, words[1], &text))
                 (void) reply_ask(c, "POST", "access/import", (const char *) text.data, &r);
         reply_report(c, &r, "Imported. Users that did not exist before have no password and no tokens.");
+        if (document_first(r.root, "added") != NULL)
+                session_warning(&c->s, "the import has added rights. If the export is old, they may have been revoked "
+                                       "since: review them, and repeat those revocations");
 }
 
 void control_whoami(control *c, int count, char **words) {

@@ -136,6 +136,17 @@ static bool extract(restore *r) {
 
 static bool is_own(const restore *r) { return document_is(json_member(r->job.result, "cluster"), r->job.cluster); }
 
+/* The name may have passed to another tenant, whose grants stay. */
+static void warn_of_reused_name(const restore *r, const json_value *existing) {
+        char text[TIME_TEXT_BYTES];
+        time_text created;
+        (void) snprintf(text, sizeof text, "%.*s", TEXT_OF(document_text(existing, "created")));
+        if (is_own(r) && time_text_read(text, &created) && created.us > job_number(&r->job, "time_us"))
+                session_warning(&r->job.c->s, "the database \"%s\" was created after this state, which may be another "
+                                "tenant's. Its present grants will apply to the restored data. To restore a copy "
+                                "without grants, pass --as", r->target);
+}
+
 static bool is_agreed(const restore *r) {
         const backup_job *j = &r->job;
         char time[TIME_TEXT_BYTES], origin[SENTENCE_BYTES] = "", undo[SENTENCE_BYTES], question[4 * SENTENCE_BYTES];
@@ -213,6 +224,7 @@ static bool load(restore *r) {
         archive_database *d = &l->file.scan.content.databases[0];
         const json_value *existing = loading_find_existing(l, r->target);
         describe_target(r, existing, d);
+        warn_of_reused_name(r, existing);
         if (existing != NULL && !is_agreed(r))
                 return false;
         if ((!is_own(r) && !loading_pass_old_positions(l)) || !loading_load(l, d))

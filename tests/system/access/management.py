@@ -285,7 +285,10 @@ def an_import_names_its_changes(c):
     for words, status in ((("access", "diff", "-"), 403), (("--yes", "access", "import", "-"), 200)):
         said = tool(c, admin.node, "rqctl", *words, stdin=json.dumps(export))
         c.check(said.returncode == 0 and said.stdout.splitlines()[:len(lines)] == lines, said)
+        c.check(("may have been revoked" in said.stderr) == ("import" in words), said)
         c.check(former.within("portal").request("GET", "/db/query?q=SELECT+1&level=linearizable").status == status, words)
+    said = tool(c, admin.node, "rqctl", "--yes", "access", "import", "-", stdin=json.dumps(export))
+    c.check(said.returncode == 0 and "revoked" not in said.stderr, f"an import that adds nothing: {said}")
     export["roles"][0]["grants"] = [grant("select", "missing")]
     refused(c, admin, 400, "INVALID_REQUEST", 'no database "missing"', "POST", "/access/diff", export)
 

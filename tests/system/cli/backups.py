@@ -15,6 +15,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -118,7 +119,7 @@ def a_copy_and_a_point_in_time(c):
     c.check(re.search(r"Restored shop as shop-copy to its state of \S+ \S+\+05:30 ", said) and c.items("shop-copy") == ["tea", "cups"], said)
     settings = [c.status(c.ports[0], "/databases/" + name, "store.settings") for name in ("shop", "shop-copy")]
     c.check(settings[0] == settings[1] and settings[0]["size_limit"] == 2 ** 30, f"the copy's settings: {settings}")
-    before = now()
+    before, a_second_later = now(), time.monotonic() + 1
     c.sql("shop", "DELETE FROM orders WHERE item = 'tea'")
     c.expect(1, "already exists", "rqctl backups restore shop --as shop-copy --yes")
     c.expect(1, "Pass --yes", f"rqctl backups restore shop --to-time {before}")
@@ -127,6 +128,7 @@ def a_copy_and_a_point_in_time(c):
 
     c.expect(0, "", "rqctl database limit shop 2GiB")
     said = c.answering(b"y", 0, "You can undo this", f"rqctl backups restore shop --to-time {before}")
+    c.check("another tenant" not in said, f"the same database: {said}")
     c.check(c.items("shop") == ["tea", "cups"], "a time without a zone is local")
     c.check(c.status(c.ports[0], "/databases/shop", "store.settings")["size_limit"] == 2 ** 31, "a replaced database keeps its settings")
     c.expect(0, "1 table, 1 row.", re.search(r"To undo this: (.*)", said)[1] + " --yes")
