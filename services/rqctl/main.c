@@ -22,14 +22,18 @@ static void init_session(session *s) {
         s->style = (row_style) { .form = ROWS_TABLE, .null_text = s->null_text, .table = s->table };
 }
 
-static int show_help(int count, char **words) {
+static int show_help(const session *s, int count, char **words) {
         int name_words = 0;
         const control_task *task = task_named(count, words, &name_words);
+        const bool is_general = task == NULL && (count == 0 || !help_print_subcommands(words[0]));
         if (task != NULL)
                 help_print_task(task);
-        else if (count == 0 || !help_print_subcommands(words[0]))
+        else if (is_general)
                 help_print();
-        return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+        const bool is_written = fflush(stdout) == 0;
+        if (task == NULL && count > (is_general ? 0 : 1)) /* last, where a terminal still shows it */
+                task_report_unknown(s, count, words);
+        return is_written ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 /* Sets c->target, and returns the task's question, or NULL. */
@@ -128,9 +132,9 @@ int main(int argc, char **argv) {
         argv += optind;
         argc -= optind;
         if (argc > 0 && strcmp(argv[0], "help") == 0)
-                return show_help(argc - 1, argv + 1);
+                return show_help(&c.s, argc - 1, argv + 1);
         if (c.help)
-                return show_help(argc, argv);
+                return show_help(&c.s, argc, argv);
         int name_words = 0;
         const control_task *task = task_find(&c, argc, argv, &name_words);
         return task != NULL ? run_task(&c, task, argc - name_words + 1, argv + name_words - 1) : EXIT_OPTIONS;

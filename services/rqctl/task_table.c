@@ -40,7 +40,7 @@ static const char *closest_command(int count, char **words) {
         return pair.best != NULL && (first.best == NULL || pair.distance <= 2) ? pair.best : first.best;
 }
 
-static void refuse_command(const session *s, int count, char **words) {
+void task_report_unknown(const session *s, int count, char **words) {
         rq_assert(count > 0);
         RQ_CLEANUP(rq_buf_done) rq_buf list = {0};
         suggestion close = { .typed = count > 1 ? words[1] : "" };
@@ -84,6 +84,6 @@ const control_task *task_find(const control *c, int count, char **words, int *re
         else if (count == 0)
                 session_usage_error(&c->s, "missing command. rqctl --help lists the commands");
         else
-                refuse_command(&c->s, count, words);
+                task_report_unknown(&c->s, count, words);
         return NULL;
 }

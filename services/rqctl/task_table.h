@@ -33,4 +33,7 @@ const control_task *task_named(int count, char **words, int *ret_words);
 /* The same, but also checks the number of arguments. NULL after a message. */
 const control_task *task_find(const control *c, int count, char **words, int *ret_words);
 
+/* Says on stderr that the words name no task, and suggests the closest one. count: at least 1. */
+void task_report_unknown(const session *s, int count, char **words);
+
 #endif

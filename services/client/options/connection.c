@@ -444,6 +444,9 @@ static unsigned version_before(const grammar *g, unsigned version) {
 /* A new option must not make the abbreviation of an older one ambiguous. So an abbreviation that fails is tried again
  * without the options of the newest version, then also without those of the one before, and so on. */
 static int next_option(int argc, char **argv, const grammar *g) {
+        const int next = optind ?: 1;
+        if (g->letters[0] == '-' && next < argc) /* in order. A later pass that permutes argv finds the words changed */
+                argv[next] = with_two_dashes(argv[next], g->options);
         int flag = getopt_long(argc, argv, g->letters, g->options, NULL);
         for (unsigned version = UINT_MAX; flag == '?' && optopt == 0 && (version = version_before(g, version)) > 0;) {
                 struct option older[OPTIONS_MAX + 1] = {0};
@@ -505,8 +508,6 @@ rq_err connection_options(int argc, char **argv, session *s, const option_row *o
         wanted w = {0};
         make_grammar(&g, own, takes_words);
         for (;;) {
-                if (takes_words && optind < argc)
-                        argv[optind] = with_two_dashes(argv[optind], g.options);
                 int flag = next_option(argc, argv, &g);
                 if (flag < 0)
                         break;

@@ -82,6 +82,11 @@ def help_and_typos(t, c):
                         ("Backup x", "rqctl backup"), ("--jsno status", "--json"), ("--pasword-file=secret status", "--password-file")):
         code, out, err = c.run(*line.split(), where=False)
         t.check(code == 2 and not out and err.endswith("Did you mean %s?\n" % meant) and "secret" not in err, "rqctl %s: %d %r" % (line, code, err))
+    for line, meant in (("help stauts", "rqctl status"), ("help node remvoe", "rqctl node remove")):
+        code, out, err = c.run(*line.split(), where=False)
+        t.check(code == 0 and out.startswith("Usage:") and err.endswith(f"Did you mean {meant}?\n"), f"rqctl {line}: {code} {err!r}")
+    t.check(c.run("help", "node", where=False)[2] == "", "a group of commands is no typo")
+    t.check(c.run("migrate", "-dry-run", where=False) == c.run("migrate", "--dry-run", where=False), "a long option with one dash")
     t.check("Did you mean" not in c.run("xyzzy", where=False)[2], "no suggestion for an unrelated word")
 
 
