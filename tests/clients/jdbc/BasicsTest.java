@@ -342,6 +342,30 @@ class BasicsTest extends ItemsFixture {
     }
 
     @Test
+    void dropTableNeverChangesOtherTables() throws SQLException {
+        run(db, "PRAGMA foreign_keys = ON");
+        for (String action : List.of("CASCADE", "SET NULL", "SET DEFAULT")) {
+            run(db, "REPLACE INTO items VALUES(1, 'pen', 1); CREATE TABLE parts(\"it`em\" REFERENCES ITEMS ON DELETE "
+                    + action + "); INSERT INTO parts VALUES(1)");
+            for (String drop : List.of("DROP TABLE items", "drop /* old */ table if exists \"main\".[Items]",
+                    "SELECT 1; DROP TABLE `items`; SELECT 2")) {
+                String message = assertFails("23503", () -> run(db, drop)).getMessage();
+                assertTrue(message.contains("rows of parts") && message.contains("foreign_keys=false"), message);
+            }
+            assertEquals(List.of("1"), column(db, "SELECT * FROM parts"));
+            run(db, "DROP TABLE parts");
+        }
+        db.setAutoCommit(false);
+        assertFails("23503", () -> run(db, "CREATE TABLE parts(item REFERENCES items ON DELETE CASCADE);"
+                + "INSERT INTO parts VALUES(1), (NULL); DROP TABLE items"));
+        run(db, "CREATE TEMP TABLE items(a); DROP TABLE items; CREATE TEMP TABLE items(a); DROP TABLE temp.items");
+        assertFails("42000", () -> run(db, "DROP TABLE"));
+        run(db, "DELETE FROM items; DROP TABLE items");
+        db.commit();
+        assertEquals(List.of("1"), column(db, "SELECT count(*) FROM parts"));
+    }
+
+    @Test
     void unsupportedFeaturesSaySo() throws SQLException {
         ResultSet rows = db.createStatement().executeQuery("SELECT 1");
         for (Executable call : List.<Executable>of(() -> db.prepareCall("x"), db::createSQLXML, rows::previous,

@@ -186,7 +186,9 @@ def table_rebuild_keeps_referencing_rows(c):
 
     deployment.add("V5__rebuild.sql", REBUILD)
     done = deployment.run("-Dspring.flyway.url=${rq.url}", "shop.Application")
-    c.check(done.returncode == 0 and query(node, "SELECT count(*) FROM lines") == [(0,)], "without the recipe's property, the manual's warning holds: %s" % done.stdout[-3000:])
+    c.check(done.returncode != 0 and "add foreign_keys=false to the URL" in done.stdout, "without the recipe's property, the rebuild is refused: %s" % done.stdout[-3000:])
+    c.check(versions(node) == [1, 2, 3, 4], "and isn't recorded")
+    ledger.check(c, node)
 
 
 def file_of_sqlite_jdbc_is_loaded(c):

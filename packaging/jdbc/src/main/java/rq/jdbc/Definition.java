@@ -8,6 +8,7 @@ import java.util.List;
  * What no pragma reports about a table or index, read from its CREATE statement in sqlite_schema.
  *
  * <p>SQLite has accepted the statement, and the keywords that matter here are reserved, so no grammar is needed.
+ * {@link DropGuard} reads the words of a DROP TABLE in the same way.
  */
 final class Definition {
     /** A foreign key's name, which may be null, and its DatabaseMetaData.importedKey... deferrability. */
@@ -69,12 +70,17 @@ final class Definition {
 
     /** The name of the constraint that begins with this token. */
     private String constraintName(int first) {
-        if (!is(first - 2, "CONSTRAINT")) {
+        return is(first - 2, "CONSTRAINT") ? name(first - 1) : null;
+    }
+
+    /** This token without its quotes, or null after the last one. */
+    String name(int token) {
+        if (token >= tokens.size()) {
             return null;
         }
-        String name = sql.substring(tokens.get(first - 1)[0], tokens.get(first - 1)[1]);
+        String name = sql.substring(tokens.get(token)[0], tokens.get(token)[1]);
         String quote = name.substring(0, 1);
-        if (!"\"'`[".contains(quote)) {
+        if (name.length() == 1 || !"\"'`[".contains(quote)) {
             return name;
         }
         String inner = name.substring(1, name.length() - 1);
@@ -90,7 +96,7 @@ final class Definition {
         return -1;
     }
 
-    private boolean is(int index, String keyword) {
+    boolean is(int index, String keyword) {
         if (index < 0 || index >= tokens.size()) {
             return false;
         }
