@@ -1,9 +1,12 @@
 #include "hrana/run.h"
 
+#include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "catalog.h"
 #include "cluster/idempotency.h"
 #include "feature_levels.h"
 #include "hrana/look_ahead.h"
@@ -11,6 +14,7 @@
 #include "hrana/results.h"
 #include "messages/statement.h"
 #include "request/tally.h"
+#include "request/warnings.h"
 
 enum { BUSY_US_MAX = 5000, SCANNED_BYTES_MAX = 128 * 1024 * 1024 };
 
@@ -203,6 +207,19 @@ static bool needs_prefixes(const hrana_statement *s) {
         return false;
 }
 
+/* Some drivers send large integers as floats. Only the client knows whether it meant a float, so this can't fail. */
+static void warn_if_rounded(const exchange *client, const value *v) {
+        if (v->kind != VALUE_REAL || fabs(v->real) < 0x1p53 || fabs(v->real) > 0x1p63)
+                return;
+        const rq_bytes name = client->params.database_name.size > 0 ? client->params.database_name
+                                                                    : rq_bytes_text(DEFAULT_DATABASE_NAME);
+        char text[2 * PARAM_WARNING_BYTES];
+        (void) snprintf(text, sizeof text, "a parameter for the database \"%.*s\" is a float of at least 2^53. If it "
+                        "was an integer, such as a 64-bit id, the driver has rounded it; pass it as a string, or in "
+                        "JavaScript as a BigInt", (int) name.size, (const char *) name.data);
+        warnings_log(&client->gw->rounding_log, client->conn, text);
+}
+
 static rq_err put_statement(hrana_run *run, uint32_t i) {
         const hrana_statement *s = statement_at(run, i);
         const bool keeps_prefixes = run->work.client->gw->node.feature_level >= SQL_RULES_0_7 && needs_prefixes(s);
@@ -215,6 +232,7 @@ static rq_err put_statement(hrana_run *run, uint32_t i) {
                 r = statement_put_sql(statements, sql);
         for (uint32_t k = 0; k < s->argument_count && r >= 0; k++) {
                 const hrana_argument *a = &s->arguments[k];
+                warn_if_rounded(run->work.client, &a->value);
                 r = statement_put_parameter(statements, keeps_prefixes ? a->name : parameter_name_bare(a->name),
                                             &a->value);
         }

@@ -24,11 +24,11 @@ static bool has_room_for(const http_conn *conn, const char *text) {
         return count < WARNINGS_MAX;
 }
 
-static void log_warning(gateway *gw, const http_conn *conn, const char *text) {
+void warnings_log(rq_log_limit *limit, const http_conn *conn, const char *text) {
         char more[64] = "";
         http_peer peer = { .text = "a client" };
         uint32_t suppressed;
-        if (!rq_log_allowed(&gw->warning_log, &suppressed))
+        if (!rq_log_allowed(limit, &suppressed))
                 return;
         if (conn != NULL)
                 http_conn_peer(conn, &peer);
@@ -44,7 +44,7 @@ void warnings_add(gateway *gw, http_conn *conn, const char *text) {
         (void) snprintf(field, sizeof field, "%s%.*s\r\n", field_name, PARAM_WARNING_BYTES, text);
         if (conn != NULL)
                 http_conn_add_warning(conn, rq_bytes_text(field));
-        log_warning(gw, conn, text);
+        warnings_log(&gw->warning_log, conn, text);
 }
 
 size_t warnings_json(const exchange *ex, char out[static WARNINGS_JSON_BYTES]) {

@@ -14,6 +14,8 @@ enum {
 /* Call before the response begins. text: printable UTF-8 without '"' and '\\'. conn NULL: it is only logged. */
 void warnings_add(gateway *gw, http_conn *conn, const char *text);
 
+/* Only logs it, for a response that may have begun. conn may be NULL. */
+void warnings_log(rq_log_limit *limit, const http_conn *conn, const char *text);
 
 /* Writes ,"warnings":[...] to follow another member of the response; an empty string if there are none. Returns its
  * length. */

@@ -441,7 +441,7 @@ static bool is_stuck_at(applier *a, const record *rec) {
         if (!obstacle_is_at(&a->obstacle, rec->header.index))
                 return false;
         if (a->told_index != rec->header.index)
-                applier_log_write(a, rec, LOG_ERR,
+                applier_log_write(a, rec, LOG_ERR, RQ_MSG_ENTRY_OBSTACLE,
                             a->obstacle.held
                                     ? "finds no room on the disk of any node, and isn't tried again: all leave it out"
                                     : "has ended this service twice, or failed as if the machine was broken. It "
@@ -497,12 +497,14 @@ static void switch_foreign_keys(applier *a, const record *rec, batch *b, bool on
  * Keeps its result. RQ_ECANCELED: a statement has ended the transaction, so the record must run alone. */
 static rq_err apply_record(applier *a, const record *rec, batch *b) {
         entry_outcome outcome = {0};
+        a->entry.dropped_row_count = 0;
         rq_err r = entry_set_level(&a->entry, level_of(rec, &b->next));
         if (record_is_marker(&rec->header)) {
                 outcome.hash = marker_outcome(&rec->header);
                 b->forks = marker_forks(&rec->header);
         } else if (obstacle_is_left_out(&a->obstacle, rec->header.index)) {
-                applier_log_write(a, rec, LOG_ERR, "is left out, on all nodes, since none can apply it");
+                applier_log_write(a, rec, LOG_ERR, RQ_MSG_ENTRY_OBSTACLE,
+                                  "is left out, on all nodes, since none can apply it");
         }
         obstacle_try(&a->obstacle, rec->header.index);
         if (a->changes.capture != NULL) {
@@ -535,6 +537,7 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                 r = applier_check_budget(a, rec, b);
         if (r < 0)
                 return r;
+        applier_log_dropped_rows(a, rec);
         entry_ended(&a->entry);
         if (outcome.has_result) {
                 r = apply_output_add(b->out, &outcome.result);
@@ -844,7 +847,7 @@ static void look_at_room(applier *a, rq_bytes records, rq_err r, bool alone, boo
                                 "needs more disk than the %" PRIu64 " MiB that are free here. All writes of this node "
                                 "wait until there is more; if no node has it, all leave this one out",
                                 a->large.room >> 20);
-                applier_log_write(a, &rec, LOG_ERR, text);
+                applier_log_write(a, &rec, LOG_ERR, RQ_MSG_ENTRY_OBSTACLE, text);
         }
         a->large.index = large ? next : 0;
         a->entry.disk_full = a->full_index == next;

@@ -6,6 +6,7 @@
 #include "apply/applier_parts.h"
 #include "core/marker.h"
 #include "disk/vfs.h"
+#include "log/log_fields.h"
 #include "sqlite/connection.h"
 
 static uint64_t limit_of(const applier *a, const record *rec) {
@@ -40,7 +41,8 @@ rq_err applier_check_budget(applier *a, const record *rec, const batch *b) {
         if (!b->alone && may_exceed(a->entry.db, limit_of(a, rec), true)) /* the write itself may have freed pages */
                 return RQ_ECANCELED;
         if (rq_log_allowed(&a->too_large_log, &suppressed))
-                applier_log_write(a, rec, LOG_WARNING, "has failed, because it is too large for the size limit");
+                applier_log_write(a, rec, LOG_WARNING, RQ_MSG_WRITE_TOO_LARGE,
+                                  "has failed, because it is too large for the size limit");
         return RQ_OK;
 }
 

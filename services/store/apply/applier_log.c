@@ -7,13 +7,13 @@
 #include "log/log_fields.h"
 #include "log/log_record.h"
 
-void applier_log_write(applier *a, const record *rec, int priority, const char *what) {
+void applier_log_write(applier *a, const record *rec, int priority, const char *event, const char *what) {
         const char *name = a->options.name != NULL ? a->options.name : DEFAULT_DATABASE_NAME;
         entry_summary about;
         char by[sizeof about.user + 16] = "";
         rq_log_fields fields;
         entry_summarize(&a->entry, rec->header.kind, rec->body, &about);
-        rq_log_fields_begin(&fields, priority == LOG_ERR ? RQ_MSG_ENTRY_OBSTACLE : RQ_MSG_WRITE_TOO_LARGE);
+        rq_log_fields_begin(&fields, event);
         rq_log_fields_number(&fields, RQ_FIELD_INDEX, rec->header.index);
         rq_log_fields_text(&fields, RQ_FIELD_DATABASE, rq_bytes_text(name));
         rq_log_fields_text(&fields, RQ_FIELD_USER, rq_bytes_text(about.user));
@@ -22,4 +22,15 @@ void applier_log_write(applier *a, const record *rec, int priority, const char *
                 (void) snprintf(by, sizeof by, ", user \"%s\"", about.user);
         rq_log_write(priority, fields.list, "The write at index %" PRIu64 " %s (database \"%s\"%s): %s",
                      rec->header.index, what, name, by, about.shape[0] != '\0' ? about.shape : "a load");
+}
+
+void applier_log_dropped_rows(applier *a, const record *rec) {
+        const uint64_t count = a->entry.dropped_row_count;
+        char what[192];
+        if (count == 0)
+                return;
+        (void) snprintf(what, sizeof what, "ran DROP TABLE with foreign keys on, which deleted or changed %" PRIu64
+                        " referencing row%s. To rebuild a table, turn foreign keys off first", count,
+                        count == 1 ? "" : "s");
+        applier_log_write(a, rec, LOG_WARNING, RQ_MSG_DROP_CASCADED, what);
 }

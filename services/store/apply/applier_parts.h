@@ -96,8 +96,10 @@ typedef struct batch {
 
 db_verify_rules applier_rules_of_files(applier *a);
 
-/* Logs what has become of a write, with its database, its user and its statement. */
-void applier_log_write(applier *a, const record *rec, int priority, const char *what);
+/* Logs what has become of a write, with its database, its user and its statement. event: an RQ_MSG_. */
+void applier_log_write(applier *a, const record *rec, int priority, const char *event, const char *what);
+/* After an entry has run: warns if its DROP TABLE has cascaded, which is rarely intended. */
+void applier_log_dropped_rows(applier *a, const record *rec);
 
 /* Around each attempt at a batch, which the records begin. Other databases keep their history meanwhile
  * (disk/room_loan.h), and a database with a size limit leaves them some free space. */

@@ -69,6 +69,7 @@ typedef struct entry_context {
         _Atomic uint64_t hi;        /* readers may see no commit of a later entry */
         bool yielded;               /* the entry at hand was interrupted, and will run again in the next transaction */
         bool abandoned;             /* it was interrupted because the writer ends: nothing is committed any more */
+        uint64_t dropped_row_count; /* rows that foreign key actions have changed in the entry's DROP TABLEs */
         bool analyzed;              /* ANALYZE has run since the last COMMIT */
         bool schema_of_transaction; /* the schema in memory was read amid the transaction at hand */
         /* This statement exceeded its step budget before, and isn't run again. */

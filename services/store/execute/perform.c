@@ -429,8 +429,10 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
                 capture_statement(c->capture, st->stmt, schema);
         if (records_header && done)
                 capture_header(c->capture, c->db, header);
-        if (st->changes_schema && done)
+        if (st->changes_schema && done) {
+                c->dropped_row_count += rq_sqlite_cascaded_rows(c->db) - cascaded_rows;
                 unenforced_keys_look(c, sqlite3_sql(st->stmt));
+        }
         note_changes(r, st, result);
         if (result->against_rules && st->changes_rows)
                 writer_functions_undone(&c->functions);

@@ -247,7 +247,30 @@ def read_only_transactions(c):
     c.check(state() == before, "nothing was written: %s" % json.dumps(state()))
 
 
-TESTS = [a_lost_pragma_never_cascades, each_way_to_lose_the_pragma, a_pragma_that_is_used_leaves_cascades_alone, other_users_are_not_affected,
+def likely_losses_are_logged(c):
+    node = ready(c)
+    who = shop(Caller(node))
+    dropped, rounded = "ran DROP TABLE with foreign keys on", "is a float of at least 2^53"
+    who.sql(CASCADE, "DROP TABLE defaulting_child", "DROP TABLE defaulting")
+    stream(who).send(execute("SELECT ?, ?, ?, ?", 2 ** 53 + 1, 2.0 ** 53 - 1, 1e19, "9007199254740993"), CLOSE)
+    stream(who).send(*map(execute, ("BEGIN", "DROP TABLE nulling", "ROLLBACK")), CLOSE)
+    who.sql(OFF, "DROP TABLE nulling")
+    c.check(dropped not in node.log() and rounded not in node.log(), "nothing harmless is logged: " + node.log()[-1000:])
+
+    stream(who).send(*map(execute, ("BEGIN", "DROP TABLE cascading", "COMMIT")), CLOSE)
+    c.check(node.log_says(dropped + ", which deleted or changed 2 referencing rows"), "the drop is logged: " + node.log()[-1000:])
+    c.check('(database "shop"' in node.log().partition(dropped)[2], "with its database")
+    for number, over in enumerate((stream(who), Socket(node, path=who.base + "/")), 1):
+        request = execute("SELECT ?", float(-2 ** 53 - number))
+        if isinstance(over, Socket):
+            over.hello(None)
+            over.ask(OPEN, {**request, "stream_id": OPEN["stream_id"]})
+        else:
+            over.send(request, CLOSE)
+        wait_for("the warning about a rounded integer", 60, lambda: node.log().count('database "shop" ' + rounded) == number)
+
+
+TESTS = [likely_losses_are_logged, a_lost_pragma_never_cascades, each_way_to_lose_the_pragma, a_pragma_that_is_used_leaves_cascades_alone, other_users_are_not_affected,
          at_another_node_and_after_a_failover, read_only_transactions]
 
 if __name__ == "__main__":
