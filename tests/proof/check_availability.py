@@ -37,15 +37,15 @@ def has_failed(op):
     return bool(op.text) and not any(text in op.text for text in INTENDED)
 
 
-def check_availability(history, faulty, tolerated):
-    """faulty: as outages() returns it. tolerated: 0 or 1 nodes. Returns the problems, and how many requests were judged while a
-    node was faulty."""
+def check_availability(history, faulty, tolerated, away=()):
+    """faulty: as outages() returns it. tolerated: 0 or 1 nodes. away: (begin, end) of the times without a proxy process.
+    Returns the problems, and how many requests were judged while a node was faulty."""
     problems, judged = [], 0
     for op in history:
         if op.node != PROXY or op.kind == LOAD or op.begins:     # The proxy retries no load, and no interactive transaction.
             continue
         nodes = {node for node, begin, end in faulty if begin < op.end and op.begin < end}
-        if len(nodes) > tolerated:
+        if len(nodes) > tolerated or any(begin < op.end and op.begin < end for begin, end in away):
             continue
         judged += bool(nodes)
         if has_failed(op):

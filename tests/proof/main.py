@@ -31,9 +31,9 @@ import rolling
 from cluster_nodes import Cluster, Refused
 from durability.disks import Disks
 from nemesis import Clocks
+from proxied import MortalProxy
 from report import write_report
 from rqnode import HttpFailure, Node, NodeError, exit_on_sigterm
-from rqproxy import Proxy
 from security import Security
 from trial import Trial
 
@@ -49,13 +49,14 @@ def arguments():
     parser.add_argument("--rqlited", metavar="PATH", help="try rqlite instead, with the workloads that it has")
     parser.add_argument("--nodes", type=int, choices=(1, 3, 4, 5), default=3)
     parser.add_argument("--witness", action="store_true", help="the last of three nodes is a witness")
-    parser.add_argument("--replica", action="store_true", help="add a read replica with clients of its own, 600 ms away on a 1 Mbit/s link that fails at times")
+    parser.add_argument("--replica", nargs="?", type=float, const=1, metavar="MBIT",
+                        help="add a read replica with clients of its own, 600 ms away on a link that fails at times (without a rate, 1 Mbit/s)")
     parser.add_argument("--seconds", type=float, default=3600, help="of faults (default: an hour)")
     parser.add_argument("--faults", type=int, help="so many faults, however long they take")
     parser.add_argument("--hold", type=float, default=8, help="seconds that a fault lasts at most")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--clients", type=int, help="default: 3 a node")
-    parser.add_argument("--proxy", type=int, default=0, metavar="N", help="N more clients, which go through rq-proxy")
+    parser.add_argument("--proxy", type=int, default=0, metavar="N", help="N more clients, which go through rq-proxy. With --tls, its links are cut, too")
     parser.add_argument("--databases", type=int, default=0, metavar="N", help="N named databases with clients of their own; others are created, forked and dropped")
     parser.add_argument("--operations", nargs="?", type=lambda text: text.split(","), const=OPERATIONS, default=(), metavar="A,B",
                         help="add these to the trial (without a list, all): " + ", ".join(OPERATIONS))
@@ -96,12 +97,12 @@ def arguments():
         parser.error("--recovery needs three or more nodes of rq, and excludes --witness and --replica")
     if args.witness and (args.nodes != 3 or args.rqlited):
         parser.error("--witness is for three nodes of rq")
-    if args.replica and (args.rqlited or args.upgrade or "members" in args.operations or not set(args.workloads) & set(replica.WORKLOADS)):
-        parser.error("--replica needs one of the workloads %s, and excludes --rqlited, --upgrade and the operation `members`" % ", ".join(replica.WORKLOADS))
+    if args.replica and (args.rqlited or args.upgrade or not set(args.workloads) & set(replica.WORKLOADS)):
+        parser.error("--replica needs one of the workloads %s, and excludes --rqlited and --upgrade" % ", ".join(replica.WORKLOADS))
     has_long_writes = "long-writes" in args.operations
     if has_long_writes and not bad_writes.has_compiler():
         parser.error("the operation `long-writes` needs a C compiler")
-    most_clients = 98 - concurrency.CLIENTS - args.nodes * has_long_writes - (args.nodes + replica.CLIENTS) * args.replica
+    most_clients = 98 - concurrency.CLIENTS - args.nodes * has_long_writes - (args.nodes + replica.CLIENTS) * bool(args.replica)
     if not 0 < args.clients <= most_clients:
         parser.error("--clients: 1 to %d" % most_clients)
     if not os.access(args.server, os.X_OK):
@@ -122,8 +123,10 @@ def set_up(args, stack, skipped):
     can("porcupine", "needs Go" if args.try_porcupine and not args.porcupine else None)
     folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="rqprove-", dir=args.dir))
     network = disks = clocks = None
+    has_own_host = args.proxy and args.tls      # Without TLS, the proxy listens only on loopback.
     if can("faults of network, disks and power", None if cluster_net.inside() else "--no-network" if args.no_network else cluster_net.missing()):
-        network = (cluster_net.PoorNetwork if can("poor links", cluster_net.poor_links_missing()) else cluster_net.Network)(args.nodes + args.replica)
+        network = (cluster_net.PoorNetwork if can("poor links", cluster_net.poor_links_missing()) else cluster_net.Network)(
+            args.nodes + bool(args.replica) + bool(has_own_host))
         forgetful = not args.no_power and can("power cuts", power.missing())
         disks = power.ForgetfulDisks(args.nodes, args.dir) if forgetful else Disks(1, args.dir)
         stack.callback(disks.remove)
@@ -146,14 +149,15 @@ def set_up(args, stack, skipped):
         can("moving clocks", "a program in Go doesn't ask the C library for the time")
     for i, node in enumerate(cluster) if isinstance(disks, power.ForgetfulDisks) else ():
         node.command[:0] = disks.prefix(i)
-    proxy = Proxy(args.rqd, map(security.url, cluster[:args.nodes - args.witness]), args.dir, security.proxy_flags) if args.proxy else None
-    if proxy:
+    proxy = None
+    if args.proxy:
+        proxy = MortalProxy(args.rqd, map(security.url, cluster[:args.nodes - args.witness]), args.dir, security.proxy_flags, network if has_own_host else None)
         stack.callback(proxy.kill_tree)
     site = None
     if args.replica and can("a distant replica", None if isinstance(network, cluster_net.PoorNetwork) else "needs poor links"):
         joins = ["-raft-non-voter", "-join", ",".join(node.raft_address() for node in cluster)]
         site = replica.Replica(Node(args.server, args.dir, [*args.flag, *flags, *joins], "r1", network.host(args.nodes), network.ports(), network.prefix(args.nodes)),
-                               network, args.seed)
+                               network, args.nodes, args.replica, args.seed)
         stack.callback(site.node.kill_tree)
     for server in filter(None, (*cluster, proxy, site and site.node)):
         security.apply(server)

@@ -19,7 +19,8 @@ def voters(node):
 class Members:
     """One node at a time is replaced. Other faults continue while it catches up."""
 
-    def __init__(self, cluster, full):
+    def __init__(self, cluster, full, replica):
+        self.replica = replica      # a read replica, which stays one; or None
         self.cluster, self.full = cluster, full     # full: the nodes that take requests
         self.joining = None     # the node that may not be a voter yet
         self.outsider = None    # the one that is being removed, and still runs with its old data
@@ -41,7 +42,7 @@ class Members:
         """Without other faults, the last replaced node must become a voter."""
         if self.joining is None:
             return
-        everyone = {node.node_id: True for node in self.cluster}
+        everyone = {node.node_id: True for node in self.cluster} | ({self.replica.node_id: False} if self.replica else {})
         try:
             if self.joining in self.full:
                 self.joining.wait_ready(PATIENCE)

@@ -1,4 +1,4 @@
-"""The faults: what is done to the nodes, and how it is undone."""
+"""The faults: what is done to the nodes and the proxy, and how it is undone."""
 
 import contextlib
 import os
@@ -95,15 +95,18 @@ class Fault:
         self.undo = undo
         self.kind = None
         self.damage = []                    # its nodes are faulty until this is over
+        self.ends_proxy = False             # so its clients have no server
         self.parts_full_nodes = False       # only the witness connects them, and it forwards no requests
         self.struck = self.begin = self.end = time.monotonic()      # the nemesis set about it; it was in effect; it was undone
 
 
 class Nemesis:
     """full: the nodes that aren't a witness. disks: of some or all nodes, by the node's number, or None. clocks: a Clocks, or None.
-    members: a Members, or None. upgrade: an Upgrade, or None. damaging: a Damaging, or None. ancestors: as for check_alarms()."""
+    members: a Members, or None. upgrade: an Upgrade, or None. damaging: a Damaging, or None. ancestors: as for check_alarms().
+    proxy: a MortalProxy, or None."""
 
-    def __init__(self, cluster, full, rng, disks, clocks, keeps_log, members, upgrade, damaging, ancestors):
+    def __init__(self, cluster, full, rng, disks, clocks, keeps_log, members, upgrade, damaging, ancestors, proxy):
+        self.proxy = proxy
         self.members, self.upgrade, self.damaging, self.ancestors = members, upgrade, damaging, ancestors
         self.keeps_log = keeps_log
         self.chased = None          # a damaging.Damage whose repair the next fault is to interrupt
@@ -142,6 +145,10 @@ class Nemesis:
             self.kinds["all clocks"] = 10
         if members:
             self.kinds.update({"remove node": 24, "wipe node": 12})
+        if proxy:
+            self.kinds.update({"kill proxy": 10, "restart proxy": 5, "stop proxy": 5})
+        if proxy and proxy.number is not None:
+            self.kinds["cut proxy"] = 20
         self.count = Counter()
         self.faults = []
 
@@ -290,7 +297,7 @@ class Nemesis:
             signal_all(procs, signal.SIGCONT)
             if name in ("all", "rq-gateway"):
                 self.stopped.append((node.node_id, begin, time.monotonic() + 1.0))
-        return Fault("stop %s of %s" % (name, node.node_id), [node], go_on)
+        return Fault("stop %s of %s" % (name, node.node_id), [node] * (node in self.cluster.nodes), go_on, [node])
 
     def _slow_node(self):
         """It runs for a small part of the time only, as on a host that is overbooked."""
@@ -314,6 +321,33 @@ class Nemesis:
         # A slow leader may stay the leader, and then all are slow.
         return Fault("%s runs 10 ms in %d" % (node.node_id, 10 + 1000 * asleep), self.cluster.nodes, go_on, [node])
 
+    def _without_proxy(self, text):
+        fault = Fault(text, [], self.proxy.start, [self.proxy])
+        fault.ends_proxy = True
+        return fault
+
+    def _kill_proxy(self):
+        self.proxy.kill_tree()
+        return self._without_proxy("kill the proxy")
+
+    def _restart_proxy(self):
+        fault = self._without_proxy("SIGTERM to the proxy")
+        fault.exit_code = self.proxy.stop()
+        return fault
+
+    def _stop_proxy(self):
+        """Its requests only take longer."""
+        return self._stop(self.proxy, "all")
+
+    def _cut_proxy(self):
+        """It silently loses one node or all, in one direction or both. The nodes still reach each other."""
+        nodes = self.full if self.rng.random() < 0.2 else [self.victim()]
+        out = [(self.proxy.number, self.cluster.index(node)) for node in nodes]
+        back = [pair[::-1] for pair in out]
+        how, pairs = self.rng.choice((("to", out), ("from", back), ("to and from", out + back)))
+        self.cluster.network.cut(pairs)
+        return Fault("cut the proxy's links %s %s" % (how, " ".join(node.node_id for node in nodes)), nodes, self.cluster.network.heal, [self.proxy])
+
     def _power_cut(self):
         return self._without_power([self.victim()])
 
@@ -324,10 +358,9 @@ class Nemesis:
         """A machine without power doesn't close its connections either: its links are cut until it is back."""
         network = self.cluster.network
         numbers = [self.cluster.index(node) for node in nodes]
-        others = [i for i in range(len(self.cluster)) if i not in numbers]
         with self.disks.power_cut(dict(zip(numbers, nodes)), self.rng):
             if network:
-                network.cut(cluster_net.both_ways(numbers, others))
+                network.cut(cluster_net.both_ways(numbers, set(range(network.size)) - set(numbers)))
             signal_all([p for node in nodes for p in processes(node, "all")], signal.SIGKILL)
         fault = self._dead("power cut of " + " ".join(node.node_id for node in nodes), nodes)
 

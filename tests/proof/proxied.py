@@ -2,14 +2,46 @@
 
 import copy
 import itertools
+import socket
 
 import load
+from cluster_nodes import wait_for
 from connection import CLIENT_TIMEOUT, Connections, NoResult
 from history import ACKED, APPEND, FAILED, LIST, TRANSFER, UNKNOWN
+from rqproxy import Proxy
 from session.hrana_socket import Socket
 
 # The time that the proxy has for its retries. It is below the client's own limit.
 TIMEOUT = "15s"
+
+
+class MortalProxy(Proxy):
+    """What it promises about connections and earlier writes holds for one process. `life` stands for that process, or is None."""
+
+    def __init__(self, rqd, urls, parent_dir, flags, network):
+        """With a network, the proxy is its last member, so its links can be cut."""
+        self.life, self.number = None, network and network.size - 1
+        super().__init__(rqd, urls, parent_dir, flags, **{"host": network.host(self.number), "prefix": network.prefix(self.number)} if network else {})
+
+    def start(self):
+        super().start()
+        wait_for("rq-proxy to listen", 60, self._listens, 0.005)
+        self.life = object()
+
+    def _listens(self):
+        with socket.socket() as s:
+            return s.connect_ex((self.host, self.port)) == 0
+
+    def stop(self, *args, **kwargs):
+        self.life = None
+        return super().stop(*args, **kwargs)
+
+    def kill_tree(self):
+        self.life = None
+        super().kill_tree()
+
+    def has_ended(self, life):
+        return life is None or life is not self.life
 
 
 def hrana_statement(sql, *values):
@@ -38,12 +70,12 @@ def api_error(error):
 
 
 class SocketConnections(Connections):
-    """Runs Hrana's pipelines as streams of a WebSocket, which no fault of a node may close. A baton is a stream's id."""
+    """Runs Hrana's pipelines as streams of a WebSocket, which only the proxy's end may close. A baton is a stream's id."""
 
     def __init__(self, surprises, token, proxy, base):
         super().__init__(True, surprises, token)
         self.proxy, self.base = proxy, base
-        self.sockets, self.stream_ids = {}, itertools.count(1)
+        self.sockets, self.lives, self.stream_ids = {}, {}, itertools.count(1)
 
     def _encrypted(self, plain):
         return self.proxy.tls.wrap_socket(plain, server_hostname=self.proxy.host) if self.proxy.tls else plain
@@ -56,14 +88,16 @@ class SocketConnections(Connections):
         opening = [] if body.get("baton") else [{"type": "open_stream"}]
         requests = [{"type": "close_stream"} if request["type"] == "close" else request for request in body["requests"]]
         try:
-            if query not in self.sockets:
+            if query not in self.sockets or (opening and self.proxy.has_ended(self.lives[query])):
+                self.lives[query] = self.proxy.life
                 self.sockets[query] = Socket(self.proxy, timeout=CLIENT_TIMEOUT, wrap=self._encrypted, path=self.base + "/?" + query)
                 if (greeting := self.sockets[query].hello(self.token))["type"] != "hello_ok":
                     raise ValueError(greeting)
             responses = self.sockets[query].ask(*({**request, "stream_id": stream} for request in opening + requests))[len(opening):]
         except (OSError, ValueError) as e:
             self.sockets.pop(query, None)
-            self.surprises["a WebSocket has ended: %r" % e] += 1
+            if not self.proxy.has_ended(self.lives[query]):
+                self.surprises["a WebSocket has ended: %r" % e] += 1
             raise NoResult(UNKNOWN, repr(e)) from None
         return {"baton": None if requests[-1]["type"] == "close_stream" else stream,
                 "results": [{"type": "error", "error": one} if "message" in one else {"type": "ok", "response": one} for one in responses]}
@@ -77,7 +111,7 @@ class ProxiedWorker(load.Worker):
         if number % 2:
             self.connections = SocketConnections(shared.surprises, shared.token, proxy, tenant.base)
         self.connections.timeout, self.connections.lost = TIMEOUT, (404, 409)
-        self.last_append = None
+        self.proxy, self.last_append, self.last_life = proxy, None, None
 
     def request(self, op, node, target, statements, headers):
         is_plain = op.workload in ("registers", "lists", "bank") and "min_index" not in target
@@ -107,6 +141,9 @@ class ProxiedWorker(load.Worker):
         """At every level, a read finds the client's last write, although the client sends no min_index."""
         if op.kind == LIST and self.last_append and self.rng.random() < 0.5:
             op.key, op.expected, op.how = self.last_append.key, self.last_append.value, "the proxy"
+        life = self.proxy.life
         self.send(op, node)
         if op.kind == APPEND and op.outcome == ACKED:
-            self.last_append = op
+            self.last_append, self.last_life = op, life
+        elif op.kind == LIST and self.proxy.has_ended(self.last_life):
+            op.expected = None

@@ -11,7 +11,7 @@ from history import ACKED
 from nemesis import Fault
 from rqnode import Node, NodeError
 
-ONE_WAY_MS, BYTES_PER_S, LOSS = 300, 125_000, 0.005
+ONE_WAY_MS, LOSS = 300, 0.005
 CLIENTS = 3
 WORKLOADS = ("registers", "lists", "bank")
 FAULTS = ("uplink down", "nothing gets out", "nothing gets in", "kill")
@@ -29,10 +29,10 @@ class SiteWorker(load.Worker):
 
 
 class Replica:
-    """The last member of the network."""
+    """number: in the network. mbit: the rate of its uplink, per second."""
 
-    def __init__(self, node: Node, network: PoorNetwork, seed: int) -> None:
-        self.node, self.network = node, network
+    def __init__(self, node: Node, network: PoorNetwork, number: int, mbit: float, seed: int) -> None:
+        self.node, self.network, self.number, self.bytes_per_s = node, network, number, round(mbit * 125_000)
         self.rng = random.Random(seed)
         self.workers: list[SiteWorker] = []
         self.problems: list[str] = []
@@ -41,7 +41,7 @@ class Replica:
         self.thread = threading.Thread(target=self._strike, daemon=True)
 
     def _link(self, outward: float = LOSS, inward: float = LOSS) -> None:
-        self.network.distant(self.network.size - 1, ONE_WAY_MS, BYTES_PER_S, outward, inward)
+        self.network.distant(self.number, ONE_WAY_MS, self.bytes_per_s, outward, inward)
 
     def join(self, shared: load.Shared, first_number: int, seed: int) -> list[SiteWorker]:
         """After the tables have been created. Returns its clients."""

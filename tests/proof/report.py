@@ -108,7 +108,7 @@ def write_report(path, trial, server, command, published, skipped):
             '<h1%s>%s</h1>' % (' class="bad"' * bool(trial.tally.failed), escape(title)),
             "<p>Seed %d. Nodes: %d. %d clients, %.0f s, %d operations, %d faults. To run it again: <code>%s</code></p>"
             % (trial.args.seed, len(trial.cluster), trial.args.clients, trial.end - trial.begin, len(history), len(faults), escape(command)),
-            picture(history, faults, [node.node_id for node in trial.cluster], trial.begin, trial.end),
+            picture(history, faults, [node.node_id for node in (*trial.cluster, trial.proxy) if node], trial.begin, trial.end),
             "<table><tr><th>workload</th><th>what must hold</th>%s<th>verdict</th></tr>" % "".join('<th class="n">%s</th>' % outcome for outcome in OUTCOMES),
             *rows, "</table>",
             "<p>Faults: %s. After faults had ended, every node took writes again within %.1f s.</p>"

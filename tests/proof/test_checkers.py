@@ -438,7 +438,7 @@ class BankTest(CheckerTest):
 
 
 class AvailabilityTest(unittest.TestCase):
-    def problems(self, faults, begin=10, end=11, text="503 no leader", kind=WRITE, begins=""):
+    def problems(self, faults, begin=10, end=11, text="503 no leader", kind=WRITE, begins="", away=()):
         """A request through the proxy fails. The nodes serve requests at the times 5 and 20."""
         failed = op(kind, begin, end, outcome=FAILED, level="")
         failed.node, failed.text, failed.begins = PROXY, text, begins
@@ -446,7 +446,7 @@ class AvailabilityTest(unittest.TestCase):
         for node, at in itertools.product(("n1", "n2", "n3"), (5, 20)):
             history.append(op(WRITE, at, at + 1, level=""))
             history[-1].node = node
-        return check_availability(history, outages(faults, history), 1)[0]
+        return check_availability(history, outages(faults, history), 1, away)[0]
 
     def test_at_most_one_faulty_node(self):
         self.assertTrue(self.problems([]))
@@ -463,6 +463,10 @@ class AvailabilityTest(unittest.TestCase):
 
     def test_a_witness_is_faulty_until_it_is_heard(self):
         self.assertEqual(outages([(["w"], 1, 2)], [], [("w", 1.5, 1.6), ("w", 3, 4), ("w", 8, 9)]), [("w", 1, 4)])
+
+    def test_only_while_the_proxy_runs(self):
+        self.assertFalse(self.problems([], away=[(10.5, 12)]))
+        self.assertTrue(self.problems([], away=[(1, 9.9), (11.1, 12)]))
 
     def test_only_autocommit(self):
         self.assertFalse(self.problems([], kind=TRANSACTION, begins="BEGIN"))

@@ -33,7 +33,7 @@ RECOVERY_DEADLINE = 40.0    # after the last fault has ended: a write through ev
 GOES_ON_AFTER = 3.0         # of a fault of a minority: somebody takes writes
 QUIET_EVERY = 6             # faults; then all is healed and recovery is measured
 HEALED_AFTER = 60.0         # a node whose content differs or is damaged, when all other faults have ended
-SECOND_FAULTS = ("kill process", "kill node", "stop process", "stop node", "transfer")      # which may come while another one lasts
+SECOND_FAULTS = ("kill process", "kill node", "stop process", "stop node", "transfer", "kill proxy")      # which may come while another one lasts
 NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge|Closing the connection to rq-\w+: peer broke")
 # A node that gives up its log is filled again by the others, so no client would notice a sync that is missing.
 LOG_GIVEN_UP = "joins its cluster again as a new member"
@@ -75,7 +75,7 @@ class Trial:
         self.tenants = [databases.Tenant(name, self.full) for name in ("default", *("tenant%d" % i for i in range(args.databases)))]
         self.lifecycle = databases.Lifecycle(self.full, self.tenants, args.seed, [TARGET]) if args.databases else None
         self.upgrade = upgrade
-        self.members = Members(cluster, self.full) if "members" in args.operations else None
+        self.members = Members(cluster, self.full, replica and replica.node) if "members" in args.operations else None
         self.backups = Backups(self.full, self.tenants, args.seed, self.surprises, lambda: not self.has_old_nodes()) if "backups" in args.operations else None
         self.long_writes = LongWrites(self.full, args.seed) if "long-writes" in args.operations else None
         self.concurrency = concurrency.Concurrency(self.tenants, args.seed) if "orders" in args.workloads else None
@@ -103,7 +103,7 @@ class Trial:
         self.cluster.start()
         print("formed after %.2f s" % self.cluster.wait_ready(60, self.full), flush=True)
         self.nemesis = Nemesis(self.cluster, self.full, self.rng, self.disks, self.clocks, not any("-raft-snap" in flag for flag in self.args.flag),
-                               self.members, self.upgrade, self.damaging, self.ancestors)
+                               self.members, self.upgrade, self.damaging, self.ancestors, self.proxy)
         self.nemesis.choose(self.args.only, self.args.without)
         if not self.nemesis.kinds:
             print("SKIP faults: none of those that were chosen can be made here")
@@ -173,7 +173,7 @@ class Trial:
         if n.chased:
             held = 0
         second = None
-        kinds = {k: w for k, w in n.kinds.items() if k in SECOND_FAULTS}
+        kinds = {k: w for k, w in n.kinds.items() if k in SECOND_FAULTS and not (fault.ends_proxy and "proxy" in k)}
         if kind != "full disk" and not n.chased and kinds and not self.args.only and self.rng.random() < 0.25:
             time.sleep(held / 2)
             held /= 2
@@ -326,8 +326,8 @@ class Trial:
             return next(at for at in self.quiet if at > fault.end) if fault.kind in ("differing write", "remove node", "wipe node") else fault.end
         faults = [([node.node_id for node in fault.hit], fault.struck, end_of(fault)) for fault in self.nemesis.faults]
         stalls = [(node.node_id, *times) for times in self.load.stalls for node in self.cluster]
-        history = self.history()
-        problems, judged = check_availability(history, outages(faults, history, self.heard) + stalls, min(1, (len(self.cluster) - 1) // 2))
+        history, away = self.history(), [(fault.struck, fault.end) for fault in self.nemesis.faults if fault.ends_proxy]
+        problems, judged = check_availability(history, outages(faults, history, self.heard) + stalls, min(1, (len(self.cluster) - 1) // 2), away)
         self.findings["availability"] = problems
         self.tally.check(not problems, "availability: %d problems, first: %s" % (len(problems), "\n    ".join(problems[:5])))
         count = Counter(op.outcome for op in history if op.node == PROXY)
@@ -340,7 +340,7 @@ class Trial:
     def check_logs(self):
         """Also after a trial that has stopped early. check_alarms() judges the messages about a divergence that it knows."""
         alarms = self.findings["alarms"] = []
-        for node in (*self.cluster, *([self.replica.node] if self.replica else [])):
+        for node in filter(None, (*self.cluster, self.proxy, self.replica and self.replica.node)):
             with open(node.log_path, "rb") as f:
                 log = f.read()
             alarms += ["%s, in the log of %s" % (problem, node.node_id)

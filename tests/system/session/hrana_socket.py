@@ -35,6 +35,8 @@ class Socket:
         self.head = []
         while not self.head or self.head[-1] != b"\r\n":
             self.head.append(self.file.readline())
+            if not self.head[-1]:
+                raise ConnectionError("the connection ended before the response to the upgrade")
         self.ids = 0
 
     def frame(self, opcode, data, last=True):
