@@ -301,9 +301,10 @@ static rq_err check(const rq_config *config, char *const *argv, rq_buf *problem)
         return r;
 }
 
-static void on_upload_verified(void *arg, const char *name) {
+static void on_good(void *arg, const char *name, bool is_verified) {
         backup *b = arg;
-        on_times(b, (last_backups) { .verified_us = rq_clock_wall_us() });
+        if (is_verified)
+                on_times(b, (last_backups) { .verified_us = rq_clock_wall_us() });
         removal_begin(b->removal, name, uploader_clock(b->uploader));
 }
 
@@ -312,7 +313,7 @@ static void on_uploaded(void *arg, const char *name, const uint8_t digest[static
         if (b->prover != NULL)
                 prover_take(b->prover, name, digest);
         else
-                removal_begin(b->removal, name, uploader_clock(b->uploader));
+                on_good(b, name, false);
 }
 
 static rq_err open_continuous(backup *b) {
@@ -340,7 +341,7 @@ static rq_err open_uploader(backup *b) {
         rq_err r = removal_new(options.loop, b->config, &b->removal);
         if (r >= 0 && b->config->verify)
                 r = prover_new(options.loop, &b->config->target, rq_service_folder_path(b->service),
-                               on_upload_verified, b, &b->prover);
+                               on_good, b, &b->prover);
         if (r >= 0)
                 r = store_watch_new(options.loop, &b->config->target.place, b->config->target.key, &b->watch);
         if (r >= 0)

@@ -377,8 +377,8 @@ static void on_proven(work *w) {
                 if (strncmp(p->found.base.chain, rq_uuid_text(&c->cluster_id, own), sizeof own - 1) == 0)
                         remove_old(c, &p->found.base);
         } else if (w->err == RQ_ENOSPC) {
-                rq_log_event(LOG_WARNING, RQ_MSG_BACKUP_UNPROVEN,
-                             "Cannot verify the continuous backup: %s. " PROOF_NO_SPACE_ADVICE, why);
+                if (proof_lacks_space(c->o.place, c->o.scratch, why))
+                        remove_old(c, &c->chain.base);
         } else if (w->err != RQ_ECANCELED) {
                 c->failed_proof_count++;
                 rq_log_event(LOG_ERR, RQ_MSG_BACKUP_UNPROVEN, "The continuous backup failed verification: %s", why);

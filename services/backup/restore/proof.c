@@ -1,8 +1,27 @@
 #include "restore/proof.h"
 
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "log/log.h"
+#include "log/log_fields.h"
+
+bool proof_lacks_space(const object_place *place, const char *scratch, const char *problem) {
+        char path[PATH_MAX];
+        struct stat own, backups;
+        (void) snprintf(path, sizeof path, "%s", scratch);
+        const bool is_shared = place->kind == OBJECT_FILE && stat(dirname(path), &own) == 0 &&
+                               stat(place->dir, &backups) == 0 && own.st_dev == backups.st_dev;
+        rq_log_event(LOG_WARNING, RQ_MSG_BACKUP_UNPROVEN,
+                     "Cannot verify the newest backup: %s. %s: free some space, and run rqctl backups now", problem,
+                     is_shared ? "Older backups expire anyway, because they are on the node's own disk"
+                               : "Retention deletes no backups until one is verified");
+        return is_shared;
+}
 
 rq_err proof_compare(const fetch_source *source, const fetched *f, const uint8_t *digest, rq_buf *problem) {
         if (digest == NULL || memcmp(digest, f->content.digest, CONTENT_DIGEST_BYTES) == 0)

@@ -5,9 +5,9 @@
 
 #include "full/fetch.h"
 
-/* Follows the cause, if the disk is too full for a verification. */
-#define PROOF_NO_SPACE_ADVICE \
-        "Retention deletes no backups until one is verified: free some space, and run rqctl backups now"
+/* Logs that the disk of the path `scratch` is too full for a verification. Returns whether retention runs anyway:
+ * only if the backups are on that disk, where keeping them all would stop the node. */
+bool proof_lacks_space(const object_place *place, const char *scratch, const char *problem);
 
 typedef struct proof {
         int64_t at_ms;          /* when it was begun; Unix time */

@@ -25,7 +25,7 @@ typedef struct task {
 struct prover {
         rq_loop *loop;
         const backup_target *target;
-        void (*on_verified)(void *arg, const char *key);
+        prover_good *on_good;
         void *arg;
         char path[PATH_MAX];
         task current, next;
@@ -47,8 +47,8 @@ static void tell(prover *p, rq_err error, const char *problem) {
                 return;
         }
         if (error == RQ_ENOSPC) {
-                rq_log_event(LOG_WARNING, RQ_MSG_BACKUP_UNPROVEN, "The backup %s was uploaded, but cannot be verified: "
-                             "%s. " PROOF_NO_SPACE_ADVICE, p->current.key, problem);
+                if (proof_lacks_space(&p->target->place, p->path, problem))
+                        p->on_good(p->arg, p->current.key, false);
                 return;
         }
         p->failed++;
@@ -65,7 +65,7 @@ static void on_fetched(void *arg, const fetch_result *result) {
         if (r != RQ_ECANCELED)
                 tell(p, r, r >= 0 ? "" : problem.size > 0 ? (const char *) problem.data : result->problem);
         if (r >= 0)
-                p->on_verified(p->arg, p->current.key);
+                p->on_good(p->arg, p->current.key, true);
         p->current.key[0] = '\0';
         rq_timer_set(&p->turn, 0);
 }
@@ -96,13 +96,13 @@ void prover_take(prover *p, const char *key, const uint8_t digest[static CONTENT
 }
 
 rq_err prover_new(rq_loop *loop, const backup_target *target, const char *folder,
-                  void (*on_verified)(void *arg, const char *key), void *arg, prover **ret_prover) {
+                  prover_good *on_good, void *arg, prover **ret_prover) {
         prover *p = calloc(1, sizeof *p);
         if (p == NULL)
                 return RQ_ENOMEM;
         p->loop = loop;
         p->target = target;
-        p->on_verified = on_verified;
+        p->on_good = on_good;
         p->arg = arg;
         (void) snprintf(p->path, sizeof p->path, "%s/" FILE_NAME, folder);
         (void) unlink(p->path); /* of a run that was killed */

@@ -12,9 +12,12 @@
 
 typedef struct prover prover;
 
+/* Older backups may now expire. is_verified is false only as proof_lacks_space() allows. */
+typedef void prover_good(void *arg, const char *key, bool is_verified);
+
 /* folder: of the service, borrowed, as target is. */
 rq_err prover_new(rq_loop *loop, const backup_target *target, const char *folder,
-                  void (*on_verified)(void *arg, const char *key), void *arg, prover **ret_prover);
+                  prover_good *on_good, void *arg, prover **ret_prover);
 prover *prover_free(prover *p);
 void prover_stop(prover *p); /* it ends soon; only prover_free() may follow */
 

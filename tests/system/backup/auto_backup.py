@@ -539,7 +539,7 @@ def a_full_disk(case):
 
 
 def too_full_to_verify(case):
-    """Retention keeps the verified backups, full and continuous, until there is space to verify a newer one."""
+    """Retention keeps the verified backups, full and continuous, until there is space to verify a newer one. Not so on the node's own disk."""
     def bases():
         return [name for name in os.listdir(os.path.join(case.backups, "b.sqlite.continuous/base")) if not name.startswith(".")]
 
@@ -590,6 +590,18 @@ def too_full_to_verify(case):
         reload()
         wait_for("one that is not", 30, lambda: "free space" in status(node).get("continuous", {}).get("proof_error", ""))
         case.stays("the verified base backup is kept", 1, lambda: set(bases()) > set(verified))
+
+        case.backups = os.path.join(disks.places[0], "backups")
+        os.mkdir(case.backups)
+        case.flags("24h", timestamp=True, retention={"count": 1})
+        reload()
+        for rows in (5, 6):
+            execute(node, "INSERT INTO t VALUES(1)")
+            time.sleep(1.1)
+            wait_for("a backup on the node's own disk", 30, lambda rows=rows: subprocess.run(
+                [case.args.rqd, "backup-now", node.data_dir], capture_output=True, check=False, timeout=120) and rows in fulls(), 0.5)
+        wait_for("retention to keep backups from filling that disk", 30, lambda: fulls() == [6] and alarm())
+        case.check("Older backups expire anyway" in node.log(), "the log says so")
     finally:
         for node in case.nodes:
             node.kill_tree()
