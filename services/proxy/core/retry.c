@@ -63,7 +63,10 @@ static retry_verdict judge_response(retry *r, int slot, const attempt_result *a,
                 r->refused |= UINT64_C(1) << slot;
                 /* While the outcome is unknown, the node that knows it may come back. */
                 const bool waits = r->is_uncertain && a->status != 410;
-                if (!r->is_bound && ((roster_usable(nodes) & ~r->refused) != 0 || waits))
+                /* After an election, a damaged node may be the first one that passes a probe. */
+                const slot_set others = a->error == ERROR_DATABASE_DAMAGED ? roster_candidates(nodes)
+                                                                           : roster_usable(nodes);
+                if (!r->is_bound && ((others & ~r->refused) != 0 || waits))
                         return RETRY_AGAIN;
                 if (has_lost_its_node(r, a, nodes))
                         return RETRY_GIVE_UP;

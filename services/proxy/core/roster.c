@@ -69,6 +69,14 @@ slot_set roster_all(const roster *r) {
         return set;
 }
 
+slot_set roster_candidates(const roster *r) {
+        slot_set set = roster_all(r);
+        for (unsigned slot = 0; slot < r->slot_count; slot++)
+                if (r->nodes[slot].state == NODE_REJECTED || r->nodes[slot].state == NODE_STANDBY)
+                        set &= ~(UINT64_C(1) << slot);
+        return set;
+}
+
 slot_set roster_usable(const roster *r) {
         slot_set set = 0;
         const bool any_healthy = roster_healthy_count(r) > 0;

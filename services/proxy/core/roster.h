@@ -66,6 +66,8 @@ bool roster_is_superseded(const roster *r, int slot);
 bool roster_is_lost(const roster *r, int slot);
 
 slot_set roster_all(const roster *r);
+/* The nodes that may get requests now, or as soon as they pass a probe. */
+slot_set roster_candidates(const roster *r);
 /* The nodes that may get requests. */
 slot_set roster_usable(const roster *r);
 unsigned roster_healthy_count(const roster *r);

@@ -141,6 +141,22 @@ static void test_damage_and_lost_history_lead_to_each_node_once(void **state) {
         }
 }
 
+static void test_damage_waits_for_nodes_that_may_return(void **state) {
+        const attempt_result damaged = { .end = ATTEMPT_RESPONDED, .status = 503, .error = ERROR_DATABASE_DAMAGED },
+                             gone = { .end = ATTEMPT_RESPONDED, .status = 410, .error = ERROR_GONE };
+        (void) state;
+        for (node_state others = NODE_UNVERIFIED; others <= NODE_STANDBY; others++) {
+                roster nodes;
+                start_healthy(&nodes);
+                for (int slot = 1; slot < NODES; slot++)
+                        nodes.nodes[slot].state = others;
+                assert_int_equal(retry_judge(&(retry) { .mode = RETRY_READ }, 0, &damaged, &nodes),
+                                 others == NODE_REJECTED || others == NODE_STANDBY ? RETRY_DELIVER : RETRY_AGAIN);
+                assert_int_equal(retry_judge(&(retry) { .mode = RETRY_READ }, 0, &gone, &nodes),
+                                 others == NODE_HEALTHY ? RETRY_AGAIN : RETRY_DELIVER);
+        }
+}
+
 /* The possible ends of an attempt. effect: 0: it never has one, 1: it may, 2: it always has. */
 static const struct fate { attempt_result result; int effect; } fates[] = {
         { { .end = ATTEMPT_NOT_SENT }, 0 },
@@ -415,6 +431,7 @@ int main(void) {
                 cmocka_unit_test(test_choice), cmocka_unit_test(test_an_election_loses_no_follower),
                 cmocka_unit_test(test_verdicts),
                 cmocka_unit_test(test_damage_and_lost_history_lead_to_each_node_once),
+                cmocka_unit_test(test_damage_waits_for_nodes_that_may_return),
                 cmocka_unit_test(test_random_faults), cmocka_unit_test(test_lineage),
                 cmocka_unit_test(test_the_refusal_of_a_stream_is_never_delivered),
                 cmocka_unit_test(test_a_copy_is_followed_only_when_the_cluster_joins_it),
