@@ -139,8 +139,9 @@ join_auth_verdict join_auth_ask(struct join_auth *a, const peer_hello *from, con
         }
         if (!p->granted && rq_log_allowed(&a->limit, &more))
                 rq_log_event(LOG_WARNING, RQ_MSG_LOGIN_REFUSED,
-                             "Refused to take in node \"%s\" from %s as a %s: it shows no user who may (%u more)",
-                             from->node_id, join->address, join->stays ? "read replica" : "voter", more);
+                             "Refused to take in node \"%s\" from %s as a %s: its -join-as must name a user with the "
+                             "permission %s (%u more)", from->node_id, join->address,
+                             join->stays ? "read replica" : "voter", join->stays ? "join-read-replica" : "join", more);
         return p->granted ? JOIN_AUTH_GRANTED : JOIN_AUTH_DENIED;
 }
 
