@@ -21,6 +21,7 @@ TARGET = "restored"
 BASE = "/databases/" + TARGET
 FORMATS = ("", "fmt=delete", "vacuum", "fmt=sql", "compress")
 BYTES_PER_SECOND = 1 << 20      # Backups get rarer as the database grows.
+BYTES_PER_SECOND_WITH_REPLICA = 1 << 18     # Each restore must cross its uplink.
 
 
 def summarize(form, body):
@@ -42,8 +43,9 @@ def summarize(form, body):
 class Backups:
     """can_restore(): whether the cluster has named databases yet."""
 
-    def __init__(self, nodes, tenants, seed, surprises, can_restore):
+    def __init__(self, nodes, tenants, seed, surprises, can_restore, has_replica):
         self.nodes, self.tenants, self.can_restore = nodes, tenants, can_restore
+        self.bytes_per_s = BYTES_PER_SECOND_WITH_REPLICA if has_replica else BYTES_PER_SECOND
         self.rng = random.Random("%d/backups" % seed)
         self.connections = Connections(True, surprises)
         self.taken, self.restores, self.problems = [], [], []
@@ -59,7 +61,7 @@ class Backups:
         try:
             while not self.quit.wait(self.rng.uniform(0, 1) + pause):
                 with contextlib.suppress(HttpFailure):
-                    pause = self._step() / BYTES_PER_SECOND
+                    pause = self._step() / self.bytes_per_s
         except Exception as e:  # noqa: BLE001 - A thread that ends silently would be a test that can't fail.
             self.problems.append("stopped: %r" % e)
 

@@ -49,8 +49,8 @@ def arguments():
     parser.add_argument("--rqlited", metavar="PATH", help="try rqlite instead, with the workloads that it has")
     parser.add_argument("--nodes", type=int, choices=(1, 3, 4, 5), default=3)
     parser.add_argument("--witness", action="store_true", help="the last of three nodes is a witness")
-    parser.add_argument("--replica", nargs="?", type=float, const=1, metavar="MBIT",
-                        help="add a read replica with clients of its own, 600 ms away on a link that fails at times (without a rate, 1 Mbit/s)")
+    parser.add_argument("--replica", nargs="?", choices=replica.UPLINKS, const="thin",
+                        help="add a read replica with clients of its own, whose uplink fails at times. thin (the default): 600 ms, 1 Mbit/s; far: 200 ms, 20 Mbit/s")
     parser.add_argument("--seconds", type=float, default=3600, help="of faults (default: an hour)")
     parser.add_argument("--faults", type=int, help="so many faults, however long they take")
     parser.add_argument("--hold", type=float, default=8, help="seconds that a fault lasts at most")
@@ -157,7 +157,7 @@ def set_up(args, stack, skipped):
     if args.replica and can("a distant replica", None if isinstance(network, cluster_net.PoorNetwork) else "needs poor links"):
         joins = ["-raft-non-voter", "-join", ",".join(node.raft_address() for node in cluster)]
         site = replica.Replica(Node(args.server, args.dir, [*args.flag, *flags, *joins], "r1", network.host(args.nodes), network.ports(), network.prefix(args.nodes)),
-                               network, args.nodes, args.replica, args.seed)
+                               network, args.nodes, replica.UPLINKS[args.replica], args.seed)
         stack.callback(site.node.kill_tree)
     for server in filter(None, (*cluster, proxy, site and site.node)):
         security.apply(server)

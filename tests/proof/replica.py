@@ -3,6 +3,7 @@
 import random
 import threading
 from collections import Counter
+from typing import NamedTuple
 
 import load
 from cluster_net import PoorNetwork
@@ -11,7 +12,15 @@ from history import ACKED
 from nemesis import Fault
 from rqnode import Node, NodeError
 
-ONE_WAY_MS, LOSS = 300, 0.005
+
+class Uplink(NamedTuple):
+    one_way_ms: int
+    bytes_per_s: int
+    loss: float
+
+
+# With its loss and delay, TCP gets about 50 kB/s over the thin link. That is less than a trial with operations writes.
+UPLINKS = {"thin": Uplink(300, 125_000, 0.005), "far": Uplink(100, 2_500_000, 0.0005)}
 CLIENTS = 3
 WORKLOADS = ("registers", "lists", "bank")
 FAULTS = ("uplink down", "nothing gets out", "nothing gets in", "kill")
@@ -29,10 +38,10 @@ class SiteWorker(load.Worker):
 
 
 class Replica:
-    """number: in the network. mbit: the rate of its uplink, per second."""
+    """number: in the network."""
 
-    def __init__(self, node: Node, network: PoorNetwork, number: int, mbit: float, seed: int) -> None:
-        self.node, self.network, self.number, self.bytes_per_s = node, network, number, round(mbit * 125_000)
+    def __init__(self, node: Node, network: PoorNetwork, number: int, uplink: Uplink, seed: int) -> None:
+        self.node, self.network, self.number, self.uplink = node, network, number, uplink
         self.rng = random.Random(seed)
         self.workers: list[SiteWorker] = []
         self.problems: list[str] = []
@@ -40,8 +49,9 @@ class Replica:
         self.quit = threading.Event()
         self.thread = threading.Thread(target=self._strike, daemon=True)
 
-    def _link(self, outward: float = LOSS, inward: float = LOSS) -> None:
-        self.network.distant(self.number, ONE_WAY_MS, self.bytes_per_s, outward, inward)
+    def _link(self, sends: bool = True, receives: bool = True) -> None:
+        one_way_ms, bytes_per_s, loss = self.uplink
+        self.network.distant(self.number, one_way_ms, bytes_per_s, loss if sends else 1.0, loss if receives else 1.0)
 
     def join(self, shared: load.Shared, first_number: int, seed: int) -> list[SiteWorker]:
         """After the tables have been created. Returns its clients."""
@@ -61,7 +71,7 @@ class Replica:
             if kind == "kill":
                 self.node.kill_tree()
             else:
-                self._link(LOSS if kind == "nothing gets in" else 1.0, LOSS if kind == "nothing gets out" else 1.0)
+                self._link(sends=kind == "nothing gets in", receives=kind == "nothing gets out")
             self.quit.wait(self.rng.uniform(0.5, 8))
             self._link()
             if kind == "kill":

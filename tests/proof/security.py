@@ -10,7 +10,7 @@ from rqnode import HOST
 
 PASSWORD = "a password for services"
 USERS = [{"username": ADMIN, "password": ADMIN_PASSWORD, "perms": ["all"]},
-         {"username": "joiner", "password": PASSWORD, "perms": ["join", "join-read-only"]},
+         {"username": "joiner", "password": PASSWORD, "perms": ["join", "join-read-replica"]},
          {"username": "proxy", "password": PASSWORD, "perms": ["ready", "status"]}]
 
 

@@ -76,7 +76,7 @@ class Trial:
         self.lifecycle = databases.Lifecycle(self.full, self.tenants, args.seed, [TARGET]) if args.databases else None
         self.upgrade = upgrade
         self.members = Members(cluster, self.full, replica and replica.node) if "members" in args.operations else None
-        self.backups = Backups(self.full, self.tenants, args.seed, self.surprises, lambda: not self.has_old_nodes()) if "backups" in args.operations else None
+        self.backups = Backups(self.full, self.tenants, args.seed, self.surprises, lambda: not self.has_old_nodes(), bool(replica)) if "backups" in args.operations else None
         self.long_writes = LongWrites(self.full, args.seed) if "long-writes" in args.operations else None
         self.concurrency = concurrency.Concurrency(self.tenants, args.seed) if "orders" in args.workloads else None
         # A database of an earlier release has no checksums until the scrub has added them.
