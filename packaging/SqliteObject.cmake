@@ -8,22 +8,20 @@ function(run)
   execute_process(COMMAND ${ARGN} WORKING_DIRECTORY ${DIR} COMMAND_ERROR_IS_FATAL ANY)
 endfunction()
 
-# gcc does all this only after it has put in its counters. Without it the first object counts the same, and is ready in half the time.
-set(hasty -g0 -fno-inline-functions-called-once -fno-gcse -fno-tree-pre -fno-code-hoisting -fno-schedule-insns2 -fno-cse-follow-jumps
-    -fno-rerun-cse-after-loop -fno-tree-vectorize -fno-tree-loop-optimize -fno-tree-dominator-opts -fno-crossjumping -fno-dse -fno-expensive-optimizations
-    -fno-ipa-cp -fno-ipa-icf --param inline-unit-growth=0 --param max-inline-insns-auto=0 -fno-peephole2 -fno-forward-propagate)
-
 if(NOT EXISTS ${KEPT})
   if(TRAINING)
     file(REMOVE_RECURSE ${DIR}/training)
     file(MAKE_DIRECTORY ${DIR}/training)
     file(REMOVE ${DIR}/sqlite3.gcda)
-    run(${COMPILE} ${hasty} -fprofile-generate -c sqlite3.c -o sqlite3.o)
+    run(${COMPILE} -g0 -fprofile-generate -c sqlite3.c -o sqlite3.o)
     run(${COMPILE} -I. ${TRAINING} sqlite3.o ${LINK} -fprofile-generate -o training/run)
     run(${EMULATOR} ${DIR}/training/run training)
     file(REMOVE_RECURSE ${DIR}/training)
     # What the program didn't reach is compiled as without it, and not for the least size.
-    list(APPEND COMPILE -fprofile-use -fprofile-partial-training)
+    list(APPEND COMPILE -fprofile-use -fprofile-partial-training -Werror=coverage-mismatch)
+    # A function whose profile doesn't fit is compiled without it, and -w would hide that. Any flag for optimization
+    # that only one of the two runs has can cause it.
+    list(REMOVE_ITEM COMPILE -w)
   endif()
   run(${COMPILE} -c sqlite3.c -o sqlite3.o)
   file(COPY_FILE ${DIR}/sqlite3.o ${KEPT}.new)
