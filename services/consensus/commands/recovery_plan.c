@@ -20,8 +20,8 @@ static void print_time(uint64_t clock_us) {
 static void print_members(const membership *members, raft_id self, const roll_answer *roll) {
         static const char *const words[] = {
                 [ROLL_ABSENT] = "doesn't answer", [ROLL_PRESENT] = "answers",
-                [ROLL_MUTE] = "somebody answers there, and doesn't say who "
-                              "(with TLS between nodes, check this node's certificate)",
+                [ROLL_MUTE] = ("somebody answers there, and doesn't say who "
+                               "(with TLS between nodes, check this node's certificate)"),
         };
         for (uint32_t i = 0; i < members->count; i++) {
                 const member *m = &members->members[i];
