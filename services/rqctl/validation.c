@@ -70,8 +70,8 @@ static bool check_database(const session *s, const control_task *task, const cha
         if (chosen[0] == '\0' || s->database_is_implied || task->takes_database ||
             ignores_database(task, argument, chosen))
                 return true;
-        session_usage_error(s, "%s takes neither --database nor a URL with /databases/%s. Pass only the address of a "
-                            "node or of rq-proxy", task->name, chosen);
+        session_usage_error(s, "%s takes neither --database nor a URL with /databases/%s. Pass only the address, "
+                            "without that path", task->name, chosen);
         return false;
 }
 

@@ -53,7 +53,7 @@ static bool greet(session *s) {
                 }
                 (void) fputs(".\n", stdout);
                 if (s->http.database.name[0] != '\0' && !s->has_sessions)
-                        (void) database_open_session(s, false); /* reports an unknown name */
+                        (void) node_sql_open_session(s, false); /* reports an unknown name */
         }
         if (answer.status != 0)
                 (void) puts("A statement ends with a semicolon; .help lists the commands.");
@@ -152,8 +152,6 @@ static bool set_locale(void) {
 static void run_in_one(session *s, const options *o) {
         s->stop = o->branch != NULL ? !moment_enter_branch(s, o->branch, o->as_of)
                                     : o->as_of != NULL && (!moment_enter(s, o->as_of) || !moment_settle(s));
-        if (s->http.database.name[0] != '\0' && o->branch == NULL && o->as_of == NULL)
-                (void) database_open_session(s, true); /* the first statement reports a failure */
         for (size_t i = 0; i < o->input_count && !s->stop; i++) {
                 const bool bail = s->bail;
                 s->bail |= o->inputs[i].bails;

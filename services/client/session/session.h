@@ -76,6 +76,7 @@ typedef struct session {
         size_t at_host;                 /* which node that was, of http.hosts */
         bool has_sessions;              /* a node has answered with such notes, */
         bool has_no_sessions;           /* or has refused them, since a member is old */
+        bool has_written;               /* a statement that may write has been run */
         bool is_past;                   /* it reads a past state (moments.h) */
         bool is_branch;                 /* it works on a branch, where a transaction is one request */
         rq_buf last;                    /* the statement that ran last, for .watch */

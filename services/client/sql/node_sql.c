@@ -457,6 +457,8 @@ bool node_sql_run_own(session *s, const char *path, const char *statements, bool
         return lacks_sessions(s, &answer) || read_answer(s, answered, quiet, &answer, &tree, true) != NULL;
 }
 
+bool node_sql_open_session(session *s, bool quiet) { return node_sql_run_own(s, "db/query", "\"SELECT 1\"", quiet); }
+
 /* --- one that is under way while the shell reads on ------------------------------- */
 
 struct node_sql_ahead {

@@ -37,6 +37,10 @@ long node_sql_run(session *s, const node_sql *sql);
  * between them. False: one has failed, which was said unless quiet. */
 bool node_sql_run_own(session *s, const char *path, const char *statements, bool quiet);
 
+/* Fetches the session state of the chosen database. The shell cannot make one up after a lost response, because the
+ * state includes the database's number. False: the request failed, which was reported unless quiet. */
+bool node_sql_open_session(session *s, bool quiet);
+
 /* node_sql_run() in parts, for requests that show few rows. The shell reads on while the request is under way, but
  * asks the node for nothing else before node_sql_wait(). The memory that sql points to must stay until
  * node_sql_end(). */

@@ -48,7 +48,7 @@ static bool open_at_node(session *s, rq_bytes sql) {
                 session_error(s, "%s", message);
                 return false;
         }
-        if (!s->has_sessions && !node_sql_run_own(s, for_all, "\"SELECT 1\"", false))
+        if (!s->has_sessions && !node_sql_open_session(s, false))
                 return false;
         return !s->has_sessions || node_sql_run_own(s, requests[mode].path, requests[mode].statements, false);
 }

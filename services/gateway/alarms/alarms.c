@@ -514,8 +514,9 @@ static const row rows[] = {
           "here",
           .judge = no_cluster },
         { "no_leader", "there is no leader: writes are blocked",
-          "start the members that are down, or check the network between them", .source = CONSENSUS,
-          .of_cluster = true },
+          "start the members that are down, or check the network between them. If a majority is lost for good, see "
+          "rqd recover --help",
+          .source = CONSENSUS, .of_cluster = true },
         { "clock_off", "the clock is wrong", "enable time synchronization: timedatectl set-ntp true",
                                            .judge = clock_off,
           .detail = "The alarm is raised at an offset of more than 5 s" },

@@ -87,16 +87,19 @@ bool readiness_timer_pause(readiness_timer *timer, control *c, const char *id, c
 
 bool readiness_wait(control *c, const cluster_members *members, const cluster_member *const *nodes, size_t count) {
         readiness_timer timer = readiness_timer_start(control_wait_us(c));
-        char why[HTTP_PROBLEM_BYTES];
+        char why[HTTP_PROBLEM_BYTES], notice[HTTP_PROBLEM_BYTES + 64];
         for (size_t ready = 0; ready < count && !c->s.failed && !http_cancelled;) {
                 const cluster_member *node = nodes[ready];
                 if (readiness_check(c, members, node, "readyz", why)) {
                         control_done(c, "%s %s.", node->id, node->is_unaddressed ? "has joined" : "is ready");
                         (void) fflush(c->s.out);
                         ready++;
-                } else if (!readiness_timer_pause(&timer, c, node->id, why)) {
-                        report_timeout(c, node, why);
+                        continue;
                 }
+                (void) snprintf(notice, sizeof notice, "%s%s", why,
+                                node->is_packaged ? "" : ". A node on this machine is started by rqctl start");
+                if (!readiness_timer_pause(&timer, c, node->id, notice))
+                        report_timeout(c, node, why);
         }
         return !c->s.failed && !http_cancelled;
 }

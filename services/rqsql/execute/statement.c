@@ -55,11 +55,22 @@ static bool refuse_missing_semicolon(session *s, statement_kind kind, rq_bytes s
         return true;
 }
 
+/* Only a write needs the session's state beforehand. Asking earlier would make local reads wait for a leader. Asking
+ * again could disturb rows that are under way. */
+static void prepare_first_write(session *s, rq_bytes sql) {
+        if (s->has_written || !statement_may_write(sql))
+                return;
+        s->has_written = true;
+        if (s->http.database.name[0] != '\0' && s->at_node[0] == '\0' && !s->is_branch && !s->is_past)
+                (void) node_sql_open_session(s, true); /* the statement reports a failure */
+}
+
 void statement_run(session *s, rq_bytes sql) {
         const statement_kind kind = statement_kind_of(sql);
         const size_t valid = utf8_valid_prefix(sql);
         if (kind == STATEMENT_EMPTY)
                 return;
+        prepare_first_write(s, sql);
         if (valid == sql.size && row_group_take(s, sql))
                 return;
         row_group_send(s);

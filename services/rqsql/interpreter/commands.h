@@ -40,9 +40,6 @@ void command_databases(session *s, int count, char **words);
 void command_use(session *s, int count, char **words);
 /* After a failed .use: the rest of a script is meant for another database. */
 void database_stop_script(session *s);
-/* Fetches the session state of the chosen database. The shell cannot make one up after a lost response, because the
- * state includes the database's number. False: the request failed, which was reported unless quiet. */
-bool database_open_session(session *s, bool quiet);
 
 /* --- in commands_psql.c */
 void command_expanded(session *s, int count, char **words); /* \x */

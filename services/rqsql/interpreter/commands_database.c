@@ -38,8 +38,6 @@ void command_databases(session *s, int count, char **words) {
         }
 }
 
-bool database_open_session(session *s, bool quiet) { return node_sql_run_own(s, "db/query", "\"SELECT 1\"", quiet); }
-
 /* False after a message, with the session unchanged. */
 static bool switch_to(session *s, const char *name) {
         const database_choice before = s->http.database;
@@ -51,7 +49,7 @@ static bool switch_to(session *s, const char *name) {
         }
         memcpy(state_before, s->at_node, sizeof state_before);
         s->at_node[0] = '\0';
-        if (database_open_session(s, false)) {
+        if (node_sql_open_session(s, false)) {
                 s->schema_version++;
                 return true;
         }

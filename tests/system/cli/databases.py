@@ -244,8 +244,18 @@ def use_in_the_shell(c):
     c.check([root.values(COUNT), shop.values(COUNT)] == [[1], [2]], "a script continued after a failed .use")
 
 
+def only_a_write_asks_for_the_session(c):
+    """That request needs the leader, which a site without an uplink can't reach."""
+    t = Tools(c, started(c))
+    shop = create(t.node, "shop")
+    for script, requests in ((".consistency none\n%s;\n" % READ, 0), ("%s;\n%s;\n" % (WRITE, WRITE), 1)):
+        t.expect(0, "", "rqsql", "--database", "shop", script=script)
+        statements = shop.json("GET", "/db/stats")["statements"]
+        c.check(sum(s["calls"] for s in statements if s["sql"] == "SELECT ?") == requests, "%r: %s" % (script, statements))
+
+
 TESTS = [lifecycle, commands_follow_the_database, changes_name_the_database, files_next_to_a_wal, printed_times_have_a_zone,
-         ways_to_name_it, use_in_the_shell]
+         ways_to_name_it, use_in_the_shell, only_a_write_asks_for_the_session]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))

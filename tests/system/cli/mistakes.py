@@ -43,7 +43,8 @@ REQUESTS = [
     ("admin", "POST /databases/shop", None, None, None, "final slash"),
     ("admin", "PUT /databases/shop", None, 409, None, "another name"),
     ("admin", "DELETE /access/roles/shpo", None, 404, None, "GET /access/roles"),
-    ("reader", "POST /databases/shop/db/execute", "DELETE FROM orders", None, None, "grant ROLE PRIVILEGE"),
+    ("admin", "DELETE /requests/4711", None, 404, None, "its own requests"),
+    ("reader", "POST /databases/shop/db/execute", "DELETE FROM orders", None, None, "grant ROLE PRIVILEGE. That covers all tables, unless --table"),
     ("reader", "POST /databases/shop/db/execute?queue", "DELETE FROM orders", 403, None, "grant ROLE PRIVILEGE"),
     ("reader", "GET /databases/shop/db/backup", None, 403, None, "grant ROLE PRIVILEGE"),
     ("owner", "GET /databases/shop/db/execute", None, 405, "", "Allow"),
@@ -158,7 +159,7 @@ def over_http(c, node, tokens):
     for who, request, sql, status, body, reason in REQUESTS:
         headers = {"Content-Type": "application/json", "Authorization": "Bearer " + tokens[who] if who in tokens else front.secrets.authorization}
         # The harness's client would add a base URL.
-        client = (http.client.HTTPSConnection(front.node_host, front.node_port, timeout=60, context=front.node_tls) if "/metrics" in request
+        client = (http.client.HTTPSConnection(front.node_host, front.node_port, timeout=60, context=front.node_tls) if re.search("/metrics|/requests", request)
                   else http.client.HTTPConnection(front.host, front.port, timeout=60))
         client.request(*request.split(), None if sql is None else json.dumps([sql] if isinstance(sql, str) else sql), headers)
         response = client.getresponse()

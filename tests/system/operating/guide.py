@@ -44,6 +44,13 @@ ALEMBIC = Skip("it needs an Alembic project; --alembic runs it")
 TWO_CLUSTERS = Skip("it needs two clusters; tenants/moving.py runs it")
 ONCE = (" mirror ", " mirror --once ")      # in place of Ctrl-C
 QUERY = "rqsql -list -noheader --database"
+FAILED_REBUILD = f"""rqsql --database shop 'CREATE TABLE shelf(id INTEGER PRIMARY KEY, label TEXT); INSERT INTO shelf VALUES (1, NULL);
+    CREATE TABLE jar(shelf REFERENCES shelf ON DELETE CASCADE); INSERT INTO jar VALUES (1)' >/dev/null
+sed -n '/^PRAGMA foreign_keys=OFF;$/,/^PRAGMA foreign_keys=ON;$/p' '{cases.ROOT}/docs/migrations.md' | rqsql --database shop 2>&1 | grep -c 'NOT NULL constraint' || true
+# 1
+{QUERY} shop "UPDATE shelf SET label = 'low' RETURNING id"
+# 1
+"""
 
 GUIDE = {
     "docs/guide/2-cluster.md": {
@@ -83,7 +90,7 @@ PAGES = {
         "--baseline": Skip("a template for a database that has the reader's own schema"),
         "sha256sum": Run(after="rqctl migrate migrations --databases 'store-*'\n# Applied 2 migrations in 2 databases.\n# Databases: 2 at version 2.\n"),
         "alembic": ALEMBIC,
-        "new_shelf": Run(before="rqsql --database shop 'CREATE TABLE shelf(id INTEGER PRIMARY KEY, label TEXT)'\n"),
+        "new_shelf": Run(before=FAILED_REBUILD, after=f"{QUERY} shop 'SELECT name FROM shelf JOIN jar ON jar.shelf = shelf.id'\n# low\n"),
         "new_person": Skip("it shows a statement that fails"),
         "ALTER COLUMN": Run(before="rqsql --database shop 'CREATE TABLE books(price)'\n"),
     },
