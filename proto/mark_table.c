@@ -97,6 +97,18 @@ static void trim(mark_table *t) {
         t->count = kept;
 }
 
+static void remove_row(mark_table *t, mark_row *row) {
+        free(row->v);
+        memmove(row, row + 1, (size_t) (t->rows + t->count - row - 1) * sizeof *row);
+        t->count--;
+}
+
+void mark_table_remove(mark_table *t, uint64_t database) {
+        mark_row *row = find_row(t, database);
+        if (row != NULL)
+                remove_row(t, row);
+}
+
 /* Removes the row that has been unchanged for longest, preferably a purged one. */
 static void evict(mark_table *t) {
         mark_row *victim = t->rows, *const end = t->rows + t->count;
@@ -105,9 +117,7 @@ static void evict(mark_table *t) {
                             ? is_purged(row)
                             : mark_row_last(row)->sequence < mark_row_last(victim)->sequence)
                         victim = row;
-        free(victim->v);
-        memmove(victim, victim + 1, (size_t) (end - victim - 1) * sizeof *victim);
-        t->count--;
+        remove_row(t, victim);
 }
 
 void mark_table_keep_last(mark_table *t) {

@@ -12,7 +12,7 @@ enum {
         MARK_TABLE_ROWS_MAX = 49152, /* more than the entries of a catalog */
         MARK_ROW_KEPT       = 16,    /* a database keeps this many marks, */
         MARK_TABLE_RECENT   = 16384, /* and up to OUTCOME_MARKS_MAX of the last so many of the table */
-        MARK_PURGED         = 0,     /* as an index: the database no longer exists */
+        MARK_PURGED         = 0,     /* as an index: a named database no longer exists */
 };
 
 typedef struct database_mark {
@@ -48,6 +48,8 @@ void mark_table_done(mark_table *t);
 void mark_table_add(mark_table *t, database_mark mark);
 /* Adds a database's current position, if that is beyond its marks. */
 void mark_table_advance(mark_table *t, database_mark mark);
+/* Forgets the database's marks. Unlike a purge, this is nothing that a cursor reads. */
+void mark_table_remove(mark_table *t, uint64_t database);
 /* Drops all marks but the last of each database. */
 void mark_table_keep_last(mark_table *t);
 /* Lets cursors read all marks so far. */

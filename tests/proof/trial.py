@@ -34,7 +34,8 @@ GOES_ON_AFTER = 3.0         # of a fault of a minority: somebody takes writes
 QUIET_EVERY = 6             # faults; then all is healed and recovery is measured
 HEALED_AFTER = 60.0         # a node whose content differs or is damaged, when all other faults have ended
 SECOND_FAULTS = ("kill process", "kill node", "stop process", "stop node", "transfer", "kill proxy")      # which may come while another one lasts
-NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge|Closing the connection to rq-\w+: peer broke")
+NEVER_ON_ITS_OWN = re.compile(r"SIGSEGV|SIGABRT|SIGBUS|Sanitizer|[Aa]ssertion|diverge|"
+                              r"(Closing the connection to rq-\w+|Closed a connection of node .*): peer broke")
 # A node that gives up its log is filled again by the others, so no client would notice a sync that is missing.
 LOG_GIVEN_UP = "joins its cluster again as a new member"
 

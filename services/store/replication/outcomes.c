@@ -151,7 +151,7 @@ bool outcomes_lookup(const store *s, outcome_mark own, uint64_t *ret_database, b
 }
 
 void outcomes_withdraw(store *s, uint64_t number) {
-        mark_table_add(&s->marks.table, (database_mark) { number, MARK_PURGED, 0 });
+        mark_table_remove(&s->marks.table, number);
         mark_table_keep_last(&s->marks.table); /* the rest is sent to every member again */
         mark_table_seal(&s->marks.table);
         s->marks.told = (mark_cursor) {0};
