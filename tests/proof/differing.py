@@ -4,11 +4,13 @@ What must hold: only that node has the wrong value, and none is read of it once 
 itself, or with a large database when it is compared, gets the database of a healthy node while the other faults go on, and then has what all have.
 """
 
+import collections
 import contextlib
 import glob
 import os
 import re
 import shutil
+import struct
 import threading
 import time
 
@@ -25,6 +27,8 @@ WRITES = ("INSERT OR REPLACE INTO differing VALUES(%d, fragile('not %s'))",
 RIGHT = [(1,)]
 LEVELS = ("weak", "linearizable", "strong")
 REPAIRED = re.compile(rb'Seeded with the database of node|The database "default" was repaired on this node')
+NOTE, CAUSE_DIVERGED = struct.Struct("<QII32xQ464x"), 5
+Note = collections.namedtuple("Note", "database is_damaged cause source")
 READ_SECONDS = 2.0
 PAUSE = 0.05
 # The background check uses 0.2 % of a CPU. It compares this much within a minute, and takes several for the data of an hour.
@@ -39,13 +43,21 @@ def forget_earlier_ones(node):
     sync_folder(store)
 
 
+def repair_notes(node):
+    """See docs/internals/disk-format-store.md#repairs."""
+    with contextlib.suppress(FileNotFoundError), open(os.path.join(node.data_dir, "store", "repairs"), "rb") as f:
+        return [Note(*fields) for fields in NOTE.iter_unpack(f.read()[16:])]
+    return []
+
+
 def is_unverified_copy(node):
     """Such a database cannot outvote another, so a node that diverges meanwhile may need its operator."""
-    with contextlib.suppress(FileNotFoundError), open(os.path.join(node.data_dir, "store", "repairs"), "rb") as f:
-        note = f.read()[16:]    # The default database's is the first (docs/internals/disk-format-store.md#repairs).
-        if not any(note[:8]) and any(note[48:56]):
-            return True
-    return os.path.exists(os.path.join(node.data_dir, "consensus", "origin"))
+    return any(note.database == 0 and note.source for note in repair_notes(node)) or os.path.exists(os.path.join(node.data_dir, "consensus", "origin"))
+
+
+def has_diverged_database(node):
+    """Forks may have wrong rows until the repair of their source is confirmed."""
+    return any(note.cause == CAUSE_DIVERGED and (note.is_damaged or note.source) for note in repair_notes(node))
 
 
 def database_bytes(node):
@@ -95,7 +107,7 @@ class Differing:
         known = said_at is not None
         if known and self.known_after is None:
             self.known_after = time.monotonic() - self.begin
-        healed = known and bool(REPAIRED.search(said, said_at))
+        healed = known and bool(REPAIRED.search(said, said_at)) and not has_diverged_database(self.victim)
         for node in self.nodes:
             for level in LEVELS:
                 found = self._read(node, level)

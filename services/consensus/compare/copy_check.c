@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/assert.h"
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "context/origin.h"
 #include "context/store_stream.h"
@@ -22,6 +23,7 @@ struct copy_check {
         const struct stuck *stuck;
 
         bool is_in_round, is_disputed;
+        bool has_compared_forks; /* in this round */
         bool is_running;      /* a comparison */
         report_database copy; /* that is being compared; source 0: all databases are */
         uint64_t next_copy;   /* the lowest number that this round has yet to compare */
@@ -100,6 +102,10 @@ static comparison_scope scope_of(const struct copy_check *k) {
         return k->copy.source != 0 ? COMPARISON_OF_ONE : COMPARISON_OF_ALL;
 }
 
+static bool is_comparing_forks(const struct copy_check *k) {
+        return k->has_compared_forks && scope_of(k) == COMPARISON_OF_ALL;
+}
+
 /* A round compares all databases at once, or each repaired copy in turn. */
 static void end_round(struct copy_check *k, uint64_t now_us) {
         const uint64_t backoff_us = (uint64_t) RETRY_US << (k->failures < DOUBLINGS ? k->failures : DOUBLINGS),
@@ -115,8 +121,10 @@ static void conclude(struct copy_check *k, uint64_t now_us) {
         if (result == COMPARISON_PENDING)
                 return;
         k->is_running = false;
-        k->is_disputed |= result == COMPARISON_DISPUTED;
         node_wake(k->node);
+        if (is_comparing_forks(k)) /* divergence.h acts on the digests */
+                return;
+        k->is_disputed |= result == COMPARISON_DISPUTED;
         if (scope_of(k) == COMPARISON_OF_ONE) {
                 if (result == COMPARISON_CONFIRMED)
                         confirm_copy(k->node, &k->copy);
@@ -136,7 +144,7 @@ static void begin_round(struct copy_check *k, const survey *found, uint64_t now_
         if (found->databases != k->databases)
                 k->failures = 0;
         k->is_in_round = true;
-        k->is_disputed = false;
+        k->is_disputed = k->has_compared_forks = false;
         k->next_copy = 0;
         k->databases = found->databases;
         k->generation = found->generation;
@@ -158,33 +166,43 @@ static bool has_third_member(const node_context *node, const membership *m, raft
         return false;
 }
 
-/* The comparison's entries are proposed now, so they follow the index of the copy. */
-static void compare_next_copy(struct copy_check *k, const membership *m, const survey *found, uint64_t now_us) {
-        const report_database *copy;
-        while ((copy = repair_report_next_copy(&k->node->store.report, k->next_copy)) != NULL) {
-                k->next_copy = copy->database + 1;
-                if (!has_third_member(k->node, m, copy->source)) {
-                        confirm_copy(k->node, copy);
-                } else if (copy->state == REPORT_RUNNING && can_verify(k, found, copy->database)) {
-                        k->is_running = true;
-                        k->copy = *copy;
-                        comparison_restart_one(k->comparison, copy->database);
-                        return;
-                }
-        }
-        end_round(k, now_us);
-}
-
 static void compare_all(struct copy_check *k) {
         k->is_running = true;
         k->copy = (report_database) {0};
         comparison_restart(k->comparison); /* one that is running may have begun with another database */
 }
 
-static void pass_over_unreachable(struct copy_check *k, const membership *m) {
+/* The comparison's entries are proposed now, so they follow the index of the copy. Suspected forks come first, because
+ * only the unconfirmed copy recalls them after a restart. */
+static void compare_next_copy(struct copy_check *k, const membership *m, const survey *found, uint64_t now_us) {
+        const report_database *copy;
+        while ((copy = repair_report_next_copy(&k->node->store.report, k->next_copy)) != NULL) {
+                k->next_copy = copy->database + 1;
+                if (!has_third_member(k->node, m, copy->source)) {
+                        confirm_copy(k->node, copy);
+                        continue;
+                }
+                if (copy->state != REPORT_RUNNING || !can_verify(k, found, copy->database))
+                        continue;
+                if (copy->suspects_forks && !RQ_TAKE(k->has_compared_forks, true)) {
+                        k->next_copy = copy->database;
+                        compare_all(k);
+                } else {
+                        k->is_running = true;
+                        k->copy = *copy;
+                        comparison_restart_one(k->comparison, copy->database);
+                }
+                return;
+        }
+        end_round(k, now_us);
+}
+
+/* Only voters can refute a fork, so that comparison doesn't wait for the links of read replicas. */
+static void pass_over_others(struct copy_check *k, const membership *m) {
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
-                if (id != k->node->raft_id && !m->members[i].witness && !peers_is_up(k->node->peers, id))
+                if (id != k->node->raft_id && !m->members[i].witness &&
+                    (!peers_is_up(k->node->peers, id) || (is_comparing_forks(k) && !m->members[i].voter)))
                         comparison_pass_over(k->comparison, scope_of(k), id);
         }
 }
@@ -211,7 +229,7 @@ static void step(void *arg) {
                 compare_next_copy(k, m, &found, now_us);
         if (!k->is_running)
                 return;
-        pass_over_unreachable(k, m);
+        pass_over_others(k, m);
         conclude(k, now_us);
 }
 

@@ -28,6 +28,7 @@ typedef struct report_database {
         uint64_t database;
         raft_id source;   /* the database is an unconfirmed copy of this member's; 0: it isn't */
         raft_index index; /* RepairedCopy.index; not sent to other members */
+        bool suspects_forks; /* likewise */
         report_state state;
 } report_database;
 

@@ -9,6 +9,15 @@
 enum { LISTED_MAX = 20, STOPPED_MAX = 32 };
 #define RECENT_US (UINT64_C(6) * 3600 * 1000 * 1000)
 
+/* A purge can break the chain of sources, so every later fork counts. */
+static bool has_later_fork(const repairs *r, uint64_t number) {
+        const database_catalog *c = router_catalog(r->options.router);
+        for (size_t i = c->count; i > 0 && c->entries[i - 1].number > number; i--)
+                if (c->entries[i - 1].is_fork)
+                        return true;
+        return false;
+}
+
 /* Each note is a RepairState of its own. A receiver merges them. */
 static rq_err describe_note(const repairs *r, const repair_note *note, size_t *stopped_count, rq_buf *out) {
         const damaged_database *d = rq_table_get(&r->damaged_by_number, note->database);
@@ -21,6 +30,7 @@ static rq_err describe_note(const repairs *r, const repair_note *note, size_t *s
         details.is_disabled = d != NULL && d->is_out;
         copy.source = note->copy_source;
         copy.index = note->copy_index;
+        copy.suspects_forks = copy.source != 0 && note->cause == DAMAGE_DIVERGED && has_later_fork(r, note->database);
         state.unwritable = &copy.database;
         state.n_unwritable = (d != NULL && d->is_unwritable) || registry_refuses(r->registry, note->database);
         state.stopped = stopped;

@@ -376,6 +376,30 @@ def a_second_divergence_stops_only_that_database(c):
         c.without_snapshots(cluster)
 
 
+def forks_of_wrong_rows_are_repaired(c):
+    """No outcome shows the wrong row. The ballast keeps the background comparison from the forks."""
+    with tempfile.TemporaryDirectory(prefix="rqtest-", dir=c.args.dir) as extension:
+        cluster = c.tenants(["default", "ballast"], flags=fragile(extension))
+        leader, victim = led(cluster), cluster.followers()[0]
+        root = Base(leader)
+        Base(leader, "ballast").execute(ROWS % (300_000, "i"))
+        root.execute("INSERT INTO t(id, v) VALUES(0, fragile('not %s'))" % victim.mark)
+        for source, fork in (("default", "child"), ("child", "grandchild"), ("default", "sibling")):
+            c.need(root.ask("POST", "/databases/%s/fork/%s" % (source, fork)).status == 201, "a fork")
+        c.need(root.ask("DELETE", "/databases/child").status < 300, "a drop")
+        root.execute("DELETE FROM who WHERE fragile('not %s')" % victim.mark)
+        await_state(victim, "default", "repaired")
+        wait_for("the copy to be confirmed", LONG, lambda: repairs(victim)["default"]["last_repair"]["confirmed"], 0.05)
+        c.check({"grandchild", "sibling"} <= repairs(victim).keys(), "the copy was confirmed before the forks were compared")
+        for name in ("default", "grandchild", "sibling"):
+            c.check(await_state(victim, name, "repaired")["cause"] == "diverged", "the cause of " + name)
+            c.check(Base(victim, name).values("SELECT v FROM t WHERE id = 0") == [1], "the row of " + name)
+        wait_for("all copies to be confirmed", LONG, lambda: all(d.get("last_repair", {}).get("confirmed") for d in repairs(victim).values()), 0.2)
+        c.check("ballast" not in repairs(victim), "another database was repaired")
+        c.check(not any("broke the message contract" in node.log() for node in cluster), "the nodes have rejected each other's messages")
+        c.without_snapshots(cluster)
+
+
 def an_erasure_reaches_the_quarantine(c):
     """Also one that the damaged database has missed."""
     cluster = c.tenants(["shop"])
@@ -432,5 +456,6 @@ if __name__ == "__main__":
                          files_that_vanish_under_a_running_node_are_repaired,
                          the_default_database_is_repaired_by_itself, a_single_node_keeps_its_neighbors_without_the_default_database,
                          a_damaged_source_is_passed_over, a_large_repair_outlasts_kills,
-                         repairs_during_forks_and_purges, a_second_divergence_stops_only_that_database, an_erasure_reaches_the_quarantine,
-                         a_purge_reaches_a_quarantine_of_all_databases, a_lone_default_database_gets_a_snapshot], Case, parser.parse_args()))
+                         repairs_during_forks_and_purges, a_second_divergence_stops_only_that_database, forks_of_wrong_rows_are_repaired,
+                         an_erasure_reaches_the_quarantine, a_purge_reaches_a_quarantine_of_all_databases,
+                         a_lone_default_database_gets_a_snapshot], Case, parser.parse_args()))
