@@ -50,9 +50,17 @@ def repair_notes(node):
     return []
 
 
+def has_unverified_snapshot(node):
+    return os.path.exists(os.path.join(node.data_dir, "consensus", "origin"))
+
+
+def is_independent(node):
+    return not has_unverified_snapshot(node) and not any(note.source for note in repair_notes(node))
+
+
 def is_unverified_copy(node):
     """Such a database cannot outvote another, so a node that diverges meanwhile may need its operator."""
-    return any(note.database == 0 and note.source for note in repair_notes(node)) or os.path.exists(os.path.join(node.data_dir, "consensus", "origin"))
+    return any(note.database == 0 and note.source for note in repair_notes(node)) or has_unverified_snapshot(node)
 
 
 def has_diverged_database(node):

@@ -250,6 +250,8 @@ class Trial:
             self.check(False, "repairs: not repaired: %s, %.0f s after all other faults have ended" % (lasting[0].text, HEALED_AFTER))
             raise NodeError("not recovered")
         self.quiet.append(time.monotonic())
+        if not self.args.rqlited:   # Otherwise all voters soon have one lineage, and none may diverge for the rest of the trial.
+            wait_for("all copies to be verified", patience(HEALED_AFTER), lambda: all(map(differing.is_independent, self.full)), 0.1)
 
     # -- the end
 

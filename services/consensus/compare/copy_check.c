@@ -35,7 +35,7 @@ struct copy_check {
 
 /* The members with a database that can take part in a comparison, this node included. */
 typedef struct survey {
-        outcomes_set reachable;
+        outcomes_set reachable, reachable_voters;
         uint64_t databases;  /* changes when one of them comes, goes or restarts */
         uint64_t generation; /* this node's */
         bool is_complete;    /* no member with a database is missing */
@@ -55,6 +55,7 @@ static survey survey_members(const struct copy_check *k, const membership *m) {
                         continue;
                 }
                 found.reachable |= outcomes_set_of(table, id);
+                found.reachable_voters |= m->members[i].voter ? outcomes_set_of(table, id) : 0;
                 found.databases += view.generation;
                 if (id == k->node->raft_id)
                         found.generation = view.generation;
@@ -197,12 +198,14 @@ static void compare_next_copy(struct copy_check *k, const membership *m, const s
         end_round(k, now_us);
 }
 
-/* Only voters can refute a fork, so that comparison doesn't wait for the links of read replicas. */
-static void pass_over_others(struct copy_check *k, const membership *m) {
+/* A read replica may have a slow link, so it is awaited only if the voters lack a second lineage. */
+static void pass_over_others(struct copy_check *k, const membership *m, const survey *found) {
+        const bool needs_replicas = outcomes_count_independent(divergence_outcomes(k->divergence),
+                                                               found->reachable_voters, k->copy.database) < 2;
         for (uint32_t i = 0; i < m->count; i++) {
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 if (id != k->node->raft_id && !m->members[i].witness &&
-                    (!peers_is_up(k->node->peers, id) || (is_comparing_forks(k) && !m->members[i].voter)))
+                    (!peers_is_up(k->node->peers, id) || (m->members[i].stays && !needs_replicas)))
                         comparison_pass_over(k->comparison, scope_of(k), id);
         }
 }
@@ -229,7 +232,7 @@ static void step(void *arg) {
                 compare_next_copy(k, m, &found, now_us);
         if (!k->is_running)
                 return;
-        pass_over_others(k, m);
+        pass_over_others(k, m, &found);
         conclude(k, now_us);
 }
 
