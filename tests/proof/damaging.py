@@ -31,11 +31,12 @@ def directory_of(node, number):
     return os.path.join(node.data_dir, "store", *(("databases", str(number)) if number else ()))
 
 
-def comparison(node):
-    """Makes all nodes verify all pages, and compare all rows. Returns the result if it covers all nodes, or None."""
+def comparison(node, needed=None):
+    """Makes all nodes verify all pages, and compare all rows. Returns the result if it covers the needed nodes (default: all), or None."""
     document(ask(node, "POST", "/consistency"))
     found = wait_for("the end of a comparison", 300, lambda: [one for one in [document(ask(node, "GET", "/consistency"))] if one["state"] != "running"], 0.1)[0]
-    return found if found["state"] == "done" and not found["silent"] else None
+    missing = [name for name in found["silent"] if needed is None or any(name == one.node_id for one in needed)]
+    return found if found["state"] == "done" and not missing else None
 
 
 def is_clean(found):
@@ -105,7 +106,8 @@ class Damaging:
         for _ in range(rng.choice((1, 1, 2, 3))):
             cause = Cause(name, {DAMAGED} if has_catalog(node) else {DAMAGED, QUARANTINED}, os.path.getsize(node.log_path),
                           needs_no_snapshot and has_catalog(node))
-            if page := next(filter(None, (pages.damage(directory, self.earlier.get(directory, {}), rng) for _ in range(5))), None):
+            spared = {(one.page.path, one.page.offset) for one in found}      # An older version could undo the first damage.
+            if page := next(filter(None, (pages.damage(directory, self.earlier.get(directory, {}), rng, spared) for _ in range(5))), None):
                 found.append(Damage(node, page, cause, "%s of %s, %s" % (name, node.node_id, page.text)))
         self.all += found
         return found
@@ -136,19 +138,23 @@ class Damaging:
                 one.cause.log_to = min(one.cause.log_to, os.path.getsize(one.node.log_path))
 
     def _hurry(self):
-        """The scrub takes long for a large database, and only a checkpoint reads all of a WAL."""
+        """The scrub takes long for a large database, and only a checkpoint reads all of a WAL. A replica's faults never end, so it isn't needed."""
         with contextlib.suppress(HttpFailure, Refused):
             for one in self.current():
                 if one.page.place == "WAL":
                     ask(one.node, "POST", "/snapshot?timeout=1s")
-            if is_clean(comparison(self.rng.choice(self.full))):
+            if is_clean(comparison(self.rng.choice(self.full), self.full)):
                 for one in self.current():
                     one.is_vouched_for = one.page.may_become_right() or one.page.place == "WAL"
 
     def wait(self, seconds):
-        """Without other faults. Returns the damage that isn't over by then."""
+        """Without other faults. Returns the damage that isn't over by then. Pages that need no repair may take until their comparison has ended."""
         begin = hurried = time.monotonic()
-        while self.current() and time.monotonic() - begin < seconds:
+
+        def is_settling():
+            return all(one.is_vouched_for for one in self.current()) and time.monotonic() - hurried < SETTLE_SECONDS + ASK_SECONDS
+
+        while self.current() and (time.monotonic() - begin < seconds or is_settling()):
             if time.monotonic() - hurried >= COMPARE_EVERY:
                 self._hurry()
                 hurried = time.monotonic()

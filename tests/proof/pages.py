@@ -115,10 +115,10 @@ class DamagedPage:
         return self.harm in (ZEROS, STALE)
 
 
-def damage(directory, earlier, rng):
-    """earlier: a result of sample(). Returns a DamagedPage, or None if the files are missing or the draw has changed nothing."""
+def damage(directory, earlier, rng, spared=()):
+    """earlier: a result of sample(). spared: paths and offsets. Returns a DamagedPage, or None if the files are missing or the draw has changed nothing."""
     targets, harm = _in_file(sample(directory, rng), earlier) + _in_wal(directory), rng.choice(HARMS)
-    fitting = [target for target in targets if harm != STALE or target.older]
+    fitting = [target for target in targets if (harm != STALE or target.older) and (os.path.join(directory, target.name), target.offset) not in spared]
     places = {place: weight for place, weight in PLACES.items() if any(target.place == place for target in fitting)}
     if not places:
         return None
