@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "raft/raft_state.h"
 
-enum { NODES_MAX = 24, TERMS_MAX = 1 << 16, TICKETS_MAX = 64 };
+enum { NODES_MAX = 24, TERMS_MAX = 1 << 16, TICKETS_MAX = 64, QUESTIONS_KEPT = 256 };
 
 /* A read that waits at a leader. name: its ticket, or the number that the asking member gave it. round: the first one
  * that began after it came. */
@@ -21,7 +21,7 @@ typedef struct question {
 
 typedef struct watched {
         raft_id id;
-        question own[TICKETS_MAX], of_member[NODES_MAX + 1];
+        question own[TICKETS_MAX], of_member[NODES_MAX + 1][QUESTIONS_KEPT];
         unsigned own_count;
 } watched;
 
@@ -216,22 +216,26 @@ static void tell_own_reads(step *s, uint64_t next_round) {
         w->own_count = waiting;
 }
 
+/* A distant member has several questions on their way. Their names are consecutive. */
+static question *question_of(const step *s, raft_id member, uint64_t name) {
+        return &nodes[s->node].of_member[number_of(member)][name % QUESTIONS_KEPT];
+}
+
 static void tell_reads_of_members(step *s, uint64_t next_round) {
         const raft_message *asked = s->message != NULL && s->message->type == RAFT_MSG_READ ? s->message : NULL;
-        question *questions = nodes[s->node].of_member;
         for (uint32_t i = 0; i < s->out->message_count; i++) {
                 const raft_message *m = &s->out->messages[i];
                 if (m->type != RAFT_MSG_READ_REPLY)
                         continue;
-                const question *q = &questions[number_of(m->to)];
+                const question *q = question_of(s, m->to, m->read_reply.round);
                 const bool at_once = asked != NULL && asked->from == m->to && asked->read.round == m->read_reply.round;
                 if (!m->read_reply.refused)
                         answer_line(s, q->name == m->read_reply.round ? q->round : next_round,
                                     at_once && asked->read.weak, m->read_reply.index);
                 asked = at_once ? NULL : asked;
         }
-        if (asked != NULL && questions[number_of(asked->from)].name != asked->read.round)
-                questions[number_of(asked->from)] = (question) { asked->read.round, next_round };
+        if (asked != NULL && question_of(s, asked->from, asked->read.round)->name != asked->read.round)
+                *question_of(s, asked->from, asked->read.round) = (question) { asked->read.round, next_round };
 }
 
 static void tell_promises(step *s) {

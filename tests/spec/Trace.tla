@@ -19,8 +19,13 @@ Asked(e) == [kind |-> e.kind, from |-> e.from, term |-> e.term, tip |-> e.tip]
 
 OneOf(set) == IF set = {} THEN {} ELSE {CHOOSE x \in set : TRUE}
 
+\* The simulator gives the founding entry also to nodes that become members later.
+Preformed(e) ==
+    LET founded == Founded(Set(e.voters), Set(e.witnesses))
+    IN [n \in Node |-> founded[IF n \in Set(e.holders) THEN e.voters[1] ELSE n]]
+
 Follows(n, e) ==
-    CASE e.step = "Found"       -> node' = Founded(Set(e.voters), Set(e.witnesses)) /\ said' = {} /\ reign' = <<>> /\ highest' = 1
+    CASE e.step = "Found"       -> node' = Preformed(e) /\ said' = {} /\ reign' = <<>> /\ highest' = 1
       [] e.step = "Restart"     -> /\ e.snapshot <= Max(1, Len(Committed))
                                    /\ \E found \in OneOf({f \in Found(n) : IsAsLogged(Installed(f, e.snapshot), e)}) : Restart(n, found, e.snapshot, e.commit)
       [] e.step = "Sync"        -> \E k \in Confirmed(n, e) : IF k = 1 THEN UNCHANGED vars ELSE Sync(n, k)

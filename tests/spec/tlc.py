@@ -86,8 +86,10 @@ def steps_of(args, seed):
         subprocess.run([args.sim, "--seed", str(seed), "--mode", MODES[seed % len(MODES)], "--last", "0"], env={**os.environ, "RQ_SIM_STEPS": f.name},
                        capture_output=True, check=False)
         lines = list(itertools.takewhile(lambda line: '"Forgets"' not in line, itertools.islice(f, args.lines)))
-    founder = next((step for step in map(json.loads, lines) if step.get("voters")), None)
-    return [json.dumps({**founder, "step": "Found"}) + "\n", *lines] if founder else []
+    steps = list(map(json.loads, lines))
+    founder = next((step for step in steps if step.get("voters")), None)
+    holders = [node for node, first in {step["node"]: step for step in reversed(steps)}.items() if first.get("tip") == [1, 1]]
+    return [json.dumps({**founder, "step": "Found", "holders": holders}) + "\n", *lines] if founder else []
 
 
 def traces(args, tally):
