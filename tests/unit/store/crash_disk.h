@@ -9,7 +9,6 @@
 #ifndef RQ_TEST_CRASH_DISK_H
 #define RQ_TEST_CRASH_DISK_H
 
-#include <assert.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdbool.h>
@@ -18,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/rng.h"
 #include "disk/files_io.h"
 
@@ -62,7 +62,7 @@ static disk_file *disk_find(crash_disk *d, ino_t inode) {
 
 static disk_file *disk_of(crash_disk *d, int fd) {
         struct stat st;
-        assert(fstat(fd, &st) == 0);
+        rq_assert(fstat(fd, &st) == 0);
         return disk_find(d, st.st_ino);
 }
 
@@ -111,7 +111,7 @@ static disk_file *disk_new_file(crash_disk *d, int fd) {
         struct stat st;
         if (f != NULL)
                 f->inode = 0; /* the number is used again */
-        assert(d->file_count < DISK_FILES_MAX && fstat(fd, &st) == 0);
+        rq_assert(d->file_count < DISK_FILES_MAX && fstat(fd, &st) == 0);
         f = &d->files[d->file_count++];
         *f = (disk_file) { .inode = st.st_ino };
         f->last = &f->first;
@@ -119,7 +119,7 @@ static disk_file *disk_new_file(crash_disk *d, int fd) {
 }
 
 static void disk_set_name(disk_name *names, size_t *count, const char *name, disk_file *file) {
-        assert(*count < DISK_NAMES_MAX && strlen(name) < sizeof names->name);
+        rq_assert(*count < DISK_NAMES_MAX && strlen(name) < sizeof names->name);
         strcpy(names[*count].name, name);
         names[(*count)++].file = file;
 }
@@ -161,7 +161,7 @@ static void disk_write_image(crash_disk *d, bool power) {
                                 continue; /* nothing reached the disk, or not this */
                         disk_apply(&content, &size, op, fate == 1 ? NULL : &d->rng);
                 }
-                assert(fd >= 0 && pwrite(fd, content, size, 0) == (ssize_t) size);
+                rq_assert(fd >= 0 && pwrite(fd, content, size, 0) == (ssize_t) size);
                 (void) close(fd);
                 free(content);
         }
@@ -244,7 +244,7 @@ static int disk_rename(void *context, int folder_fd, const char *from, const cha
         crash_disk *d = disk_effect(context);
         struct stat st;
         int r;
-        assert(fstatat(folder_fd, from, &st, 0) == 0);
+        rq_assert(fstatat(folder_fd, from, &st, 0) == 0);
         r = files_io_kernel.rename(NULL, folder_fd, from, to);
         if (r == 0) {
                 disk_set_name(d->pending, &d->pending_count, to, disk_find(d, st.st_ino));
@@ -258,16 +258,16 @@ static uint8_t *disk_content(int folder_fd, const char *name, struct stat *ret_s
         uint8_t *content;
         if (fd < 0)
                 return NULL;
-        assert(fstat(fd, ret_st) == 0);
+        rq_assert(fstat(fd, ret_st) == 0);
         content = malloc((size_t) ret_st->st_size + 1);
-        assert(pread(fd, content, (size_t) ret_st->st_size, 0) == ret_st->st_size);
+        rq_assert(pread(fd, content, (size_t) ret_st->st_size, 0) == ret_st->st_size);
         (void) close(fd);
         return content;
 }
 
 static disk_file *disk_add_file(crash_disk *d, ino_t inode, uint8_t *durable, uint64_t size) {
         disk_file *f = &d->files[d->file_count++];
-        assert(d->file_count <= DISK_FILES_MAX);
+        rq_assert(d->file_count <= DISK_FILES_MAX);
         *f = (disk_file) { .inode = inode, .durable = durable, .size = size };
         f->last = &f->first;
         return f;

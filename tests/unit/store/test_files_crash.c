@@ -208,8 +208,8 @@ static void toggle_reader(sqlite3 *reader, uint64_t index, uint64_t *seen_index)
 static void run_entries(files *f, store_state *at, rq_rng *rng, bool readers) {
         sqlite3 *writer, *reader[2];
         uint64_t seen_index[2] = {0};
-        assert(files_open_writer(f, &writer) == RQ_OK && files_open_reader(f, &reader[0]) == RQ_OK &&
-               files_open_reader(f, &reader[1]) == RQ_OK);
+        rq_assert(files_open_writer(f, &writer) == RQ_OK && files_open_reader(f, &reader[0]) == RQ_OK &&
+                  files_open_reader(f, &reader[1]) == RQ_OK);
         while (at->index < ENTRIES) {
                 uint64_t batch = 1 + rq_rng_below(rng, 3);
                 run_sql(writer, "BEGIN IMMEDIATE");
@@ -276,7 +276,7 @@ static void run_child(const scene *s) {
                 fail_child(EXIT_REFUSED, (const char *) problem.data);
         }
         compressor_set(files_compressor(f), COMPRESSOR_HISTORY, NULL, NULL); /* run_entries() does its work */
-        assert(files_open_writer(f, &writer) == RQ_OK);
+        rq_assert(files_open_writer(f, &writer) == RQ_OK);
         check_content(writer, at.index);
         shared->opened = shared->committed = at.index;
         shared->starts++;
