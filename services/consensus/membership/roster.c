@@ -8,6 +8,7 @@ struct roster {
         struct old_copies *old_copies;
 
         bool listens_in_doubt; /* to a node that a configuration has removed which is not known to be committed */
+        bool role_in_doubt;    /* likewise, one has promoted this read replica */
         uint32_t logged_level; /* as infer_levels() last saw it */
 };
 
@@ -61,10 +62,45 @@ void roster_update_level(struct roster *r) {
                 peers_set_level(r->node->peers, level);
 }
 
+static bool is_configuration_committed(const node_context *node) {
+        raft_index index = 0;
+        (void) driver_membership(node->driver, &index);
+        return raft_commit_is_known(node_raft(node)) && index <= raft_commit_of(node_raft(node));
+}
+
+/* Whether the latest configuration promotes this read replica, and no other: two that only dial would cross calls. */
+static bool is_promoted_alone(const node_context *node) {
+        raft_index index = 0;
+        const membership *now = driver_membership(node->driver, &index);
+        const membership *before = index > 0 ? driver_membership_at(node->driver, index - 1, &index) : NULL;
+        bool is_promoted = false;
+        for (uint32_t i = 0; before != NULL && i < now->count; i++) {
+                const raft_id id = membership_raft_id(&now->members[i].disk_uuid);
+                const member *was = membership_find(before, id);
+                if (now->members[i].stays || was == NULL || !was->stays)
+                        continue;
+                if (id != node->raft_id)
+                        return false;
+                is_promoted = true;
+        }
+        return is_promoted;
+}
+
+/* A promotion may be overwritten. A replica behind NAT would never learn that if it waited for the voters' calls. */
+static void update_role(struct roster *r) {
+        const node_context *node = r->node;
+        const member *self = node_find_member(node, node->raft_id);
+        r->role_in_doubt = self != NULL && node->o.config.stays_learner && is_promoted_alone(node) &&
+                           !is_configuration_committed(node);
+        if (self != NULL)
+                peers_set_role(node->peers, self->stays || r->role_in_doubt);
+}
+
 void roster_update(struct roster *r) {
         const membership *m = node_members(r->node);
         r->listens_in_doubt = false;
         roster_update_level(r); /* it decides whom to call */
+        update_role(r);
         if (m != NULL && peers_set_members(r->node->peers, m) < 0)
                 rq_log_error(RQ_ENOMEM, "Cannot connect to all members");
         old_copies_note_members(r->old_copies);
@@ -85,12 +121,6 @@ raft_index roster_configuration_index(const node_context *node) {
  * know of the members yet, its leader tells it. */
 static bool has_a_leader(const node_context *node) {
         return raft_hears_leader(node_raft(node), rq_clock_mono_us());
-}
-
-static bool is_configuration_committed(const node_context *node) {
-        raft_index index = 0;
-        (void) driver_membership(node->driver, &index);
-        return raft_commit_is_known(node_raft(node)) && index <= raft_commit_of(node_raft(node));
 }
 
 /* A configuration that is not committed may be overwritten, and the node that it removes may be the next leader, or
@@ -135,7 +165,7 @@ static void infer_levels(struct roster *r) {
 /* Once the doubt is gone, the removed node is disconnected. It learns of its removal when it connects again. */
 static void step(void *arg) {
         struct roster *r = arg;
-        if (r->listens_in_doubt && is_configuration_committed(r->node))
+        if ((r->listens_in_doubt || r->role_in_doubt) && is_configuration_committed(r->node))
                 roster_update(r);
         if (r->logged_level != driver_logged_level(r->node->driver) && node_is_member(r->node)) {
                 r->logged_level = driver_logged_level(r->node->driver);

@@ -443,9 +443,6 @@ rq_err peers_set_members(peers *p, const membership *members) {
         memcpy(p->members, list, count * sizeof list[0]);
         p->member_count = count;
         index_members(p);
-        const member *self = membership_find(members, p->id);
-        if (self != NULL)
-                peers_set_role(p, self->stays);
         peers_note_voters(p, members);
         peers_review_later(p);
         return RQ_OK;

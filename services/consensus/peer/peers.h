@@ -246,6 +246,8 @@ rq_err peers_set_cluster(peers *p, const rq_uuid *cluster_id, rq_bytes record);
  * their address keep their connections. Not from a callback except on_turn_end and on_hello.
  * Errors: RQ_ENOMEM (nothing changes). */
 rq_err peers_set_members(peers *p, const membership *members);
+/* Whether this node connects as a read replica. Call it before peers_set_members(). */
+void peers_set_role(peers *p, bool is_replica);
 
 /* These functions copy everything. It leaves at the end of the turn. Errors of all of them:
  * RQ_EPIPE (the member isn't connected: the message is lost), RQ_EFULL (it is lost, too),

@@ -183,7 +183,6 @@ void peers_call_if_wanted(peers *p, remote *r);
 void peers_stop_calling(peers *p, remote *r); /* runs callbacks */
 void peers_review_later(peers *p);
 void peers_review(peers *p); /* begins and ends calls, at the end of a turn */
-void peers_set_role(peers *p, bool is_replica);
 void peers_end_look(remote *r, const char *problem); /* problem NULL: the member was there */
 void peers_end_looks(void *arg);
 

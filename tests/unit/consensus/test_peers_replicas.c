@@ -20,12 +20,16 @@ static void list_replicas(world *w) {
         }
 }
 
+static void set_members(const world *w, int i, const membership *members) {
+        peers_set_level(w->n[i].peers, REPLICAS_LEVEL);
+        peers_set_role(w->n[i].peers, members->members[i].stays);
+        assert_int_equal(peers_set_members(w->n[i].peers, members), RQ_OK);
+}
+
 static void connect_replicas(world *w) {
         list_replicas(w);
-        for (int i = 0; i < NODES; i++) {
-                peers_set_level(w->n[i].peers, REPLICAS_LEVEL);
-                assert_int_equal(peers_set_members(w->n[i].peers, &w->members), RQ_OK);
-        }
+        for (int i = 0; i < NODES; i++)
+                set_members(w, i, &w->members);
         RUN_UNTIL(w, up_both_ways(w, 0, 1) && up_both_ways(w, 1, 0) && up_both_ways(w, 0, 2) && up_both_ways(w, 2, 0));
 }
 
@@ -54,15 +58,13 @@ static void test_a_replica_calls_a_voter_that_its_log_lacks(void **state) {
         membership old = w->members;
         old.count = 2;
         list_member(w, 2, "127.0.0.1");
-        for (int i = 0; i < NODES; i++) {
-                peers_set_level(w->n[i].peers, REPLICAS_LEVEL);
-                assert_int_equal(peers_set_members(w->n[i].peers, i == 1 ? &old : &w->members), RQ_OK);
-        }
+        for (int i = 0; i < NODES; i++)
+                set_members(w, i, i == 1 ? &old : &w->members);
         RUN_UNTIL(w, up_both_ways(w, 2, 1) && up_both_ways(w, 1, 2));
-        assert_int_equal(peers_set_members(w->n[1].peers, &old), RQ_OK); /* as when it replays an earlier change */
+        set_members(w, 1, &old); /* as when it replays an earlier change */
         assert_true(up_both_ways(w, 1, 2));
 
-        assert_int_equal(peers_set_members(w->n[0].peers, &old), RQ_OK);
+        set_members(w, 0, &old);
         RUN_UNTIL(w, !peers_view_of(w->n[1].peers, w->n[2].id, &(peers_view) {0}));
 }
 
@@ -71,19 +73,15 @@ static void test_a_replica_follows_a_voter_that_has_moved(void **state) {
         world *w = *state;
         list_replicas(w);
         list_member(w, 2, "127.0.0.1");
-        for (int i = 0; i < NODES; i++) {
-                peers_set_level(w->n[i].peers, REPLICAS_LEVEL);
-                assert_int_equal(peers_set_members(w->n[i].peers, &w->members), RQ_OK);
-        }
+        for (int i = 0; i < NODES; i++)
+                set_members(w, i, &w->members);
         RUN_UNTIL(w, up_both_ways(w, 1, 0) && up_both_ways(w, 1, 2) && up_both_ways(w, 0, 1));
         peers *old = w->n[2].peers;
         open_node(w, 2, "127.0.0.1:0", &cluster);
         list_member(w, 2, "127.0.0.1");
         w->n[0].configuration = 5;
-        for (int i = 0; i < NODES; i++) {
-                peers_set_level(w->n[i].peers, REPLICAS_LEVEL);
-                assert_int_equal(peers_set_members(w->n[i].peers, &w->members), RQ_OK);
-        }
+        for (int i = 0; i < NODES; i++)
+                set_members(w, i, &w->members);
         const raft_message behind_the_news = heartbeat(w, 0, 1);
         assert_int_equal(peers_send(w->n[0].peers, &behind_the_news), RQ_OK);
         RUN_UNTIL(w, w->n[1].heartbeats == 1);
@@ -99,10 +97,8 @@ static void test_a_look_tells_whether_the_member_is_at_its_address(void **state)
         for (int i = 1; i < NODES; i++)
                 (void) snprintf(w->members.members[i].raft_addr, sizeof w->members.members[i].raft_addr, "127.0.0.1:%u",
                                 w->n[1].port);
-        peers_set_level(w->n[0].peers, REPLICAS_LEVEL);
-        assert_int_equal(peers_set_members(w->n[0].peers, &w->members), RQ_OK);
-        peers_set_level(w->n[1].peers, REPLICAS_LEVEL);
-        assert_int_equal(peers_set_members(w->n[1].peers, &w->members), RQ_OK);
+        set_members(w, 0, &w->members);
+        set_members(w, 1, &w->members);
         RUN_UNTIL(w, up_both_ways(w, 0, 1));
         RUN_UNTIL(w, (sight = peers_look_at_member(w->n[0].peers, w->n[1].id, &problem)) != PEERS_SIGHT_PENDING);
         assert_int_equal(sight, PEERS_SIGHT_THERE);
