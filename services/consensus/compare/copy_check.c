@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "base/assert.h"
-#include "base/cleanup.h"
 #include "base/clock.h"
 #include "context/origin.h"
 #include "context/store_stream.h"
@@ -23,9 +22,9 @@ struct copy_check {
         const struct stuck *stuck;
 
         bool is_in_round, is_disputed;
-        bool has_compared_forks; /* in this round */
         bool is_running;      /* a comparison */
-        report_database copy; /* that is being compared; source 0: all databases are */
+        comparison_scope scope;
+        report_database copy; /* that is being compared, with COMPARISON_OF_ONE */
         uint64_t next_copy;   /* the lowest number that this round has yet to compare */
         uint64_t databases; /* survey.databases when the last round began */
         uint64_t generation; /* of this node's database at that time */
@@ -99,15 +98,7 @@ static void confirm_copy(const node_context *node, const report_database *copy) 
         (void) ipc_link_send(node_store_link(node), IPC_COPY_CONFIRMED, 0, rq_bytes_of(packed, size), (rq_bytes) {0});
 }
 
-static comparison_scope scope_of(const struct copy_check *k) {
-        return k->copy.source != 0 ? COMPARISON_OF_ONE : COMPARISON_OF_ALL;
-}
-
-static bool is_comparing_forks(const struct copy_check *k) {
-        return k->has_compared_forks && scope_of(k) == COMPARISON_OF_ALL;
-}
-
-/* A round compares all databases at once, or each repaired copy in turn. */
+/* A round compares all databases at once, or each repaired copy and suspected fork in turn. */
 static void end_round(struct copy_check *k, uint64_t now_us) {
         const uint64_t backoff_us = (uint64_t) RETRY_US << (k->failures < DOUBLINGS ? k->failures : DOUBLINGS),
                        pause_us = PAUSE_FACTOR * (now_us - k->began_us);
@@ -118,18 +109,16 @@ static void end_round(struct copy_check *k, uint64_t now_us) {
 }
 
 static void conclude(struct copy_check *k, uint64_t now_us) {
-        const comparison_result result = comparison_result_of(k->comparison, scope_of(k));
+        const comparison_result result = comparison_result_of(k->comparison, k->scope);
         if (result == COMPARISON_PENDING)
                 return;
         k->is_running = false;
         node_wake(k->node);
-        if (is_comparing_forks(k)) /* divergence.h acts on the digests */
-                return;
         k->is_disputed |= result == COMPARISON_DISPUTED;
-        if (scope_of(k) == COMPARISON_OF_ONE) {
+        if (k->scope == COMPARISON_OF_ONE) {
                 if (result == COMPARISON_CONFIRMED)
                         confirm_copy(k->node, &k->copy);
-                else if (result == COMPARISON_DISPUTED)
+                else if (result == COMPARISON_DISPUTED && !k->copy.is_suspected) /* divergence.h reports a fork */
                         log_disputed_copy(k->node, &k->copy);
         } else if (result == COMPARISON_CONFIRMED && origin_set(k->node, ORIGIN_NONE) >= 0) {
                 rq_log_notice("The database agrees with the other nodes, and is no longer an unverified copy");
@@ -145,7 +134,7 @@ static void begin_round(struct copy_check *k, const survey *found, uint64_t now_
         if (found->databases != k->databases)
                 k->failures = 0;
         k->is_in_round = true;
-        k->is_disputed = k->has_compared_forks = false;
+        k->is_disputed = false;
         k->next_copy = 0;
         k->databases = found->databases;
         k->generation = found->generation;
@@ -169,31 +158,25 @@ static bool has_third_member(const node_context *node, const membership *m, raft
 
 static void compare_all(struct copy_check *k) {
         k->is_running = true;
+        k->scope = COMPARISON_OF_ALL;
         k->copy = (report_database) {0};
         comparison_restart(k->comparison); /* one that is running may have begun with another database */
 }
 
-/* The comparison's entries are proposed now, so they follow the index of the copy. Suspected forks come first, because
- * only the unconfirmed copy recalls them after a restart. */
+/* The comparison's entries are proposed now, so they follow the index of the copy. */
 static void compare_next_copy(struct copy_check *k, const membership *m, const survey *found, uint64_t now_us) {
         const report_database *copy;
-        while ((copy = repair_report_next_copy(&k->node->store.report, k->next_copy)) != NULL) {
+        while ((copy = repair_report_next_unconfirmed(&k->node->store.report, k->next_copy)) != NULL) {
                 k->next_copy = copy->database + 1;
                 if (!has_third_member(k->node, m, copy->source)) {
                         confirm_copy(k->node, copy);
-                        continue;
-                }
-                if (copy->state != REPORT_RUNNING || !can_verify(k, found, copy->database))
-                        continue;
-                if (copy->suspects_forks && !RQ_TAKE(k->has_compared_forks, true)) {
-                        k->next_copy = copy->database;
-                        compare_all(k);
-                } else {
+                } else if (copy->state == REPORT_RUNNING && can_verify(k, found, copy->database)) {
                         k->is_running = true;
+                        k->scope = COMPARISON_OF_ONE;
                         k->copy = *copy;
                         comparison_restart_one(k->comparison, copy->database);
+                        return;
                 }
-                return;
         }
         end_round(k, now_us);
 }
@@ -206,14 +189,14 @@ static void pass_over_others(struct copy_check *k, const membership *m, const su
                 const raft_id id = membership_raft_id(&m->members[i].disk_uuid);
                 if (id != k->node->raft_id && !m->members[i].witness &&
                     (!peers_is_up(k->node->peers, id) || (m->members[i].stays && !needs_replicas)))
-                        comparison_pass_over(k->comparison, scope_of(k), id);
+                        comparison_pass_over(k->comparison, k->scope, id);
         }
 }
 
 static void step(void *arg) {
         struct copy_check *k = arg;
         const bool is_all = k->node->store.origin != ORIGIN_NONE;
-        const bool has_work = is_all || repair_report_next_copy(&k->node->store.report, 0) != NULL;
+        const bool has_work = is_all || repair_report_next_unconfirmed(&k->node->store.report, 0) != NULL;
         const membership *m = has_work && !node_is_unformed(k->node) ? node_members(k->node) : NULL;
         if (m == NULL || !can_compare(k)) {
                 k->is_running = k->is_in_round = false;

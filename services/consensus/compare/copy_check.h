@@ -1,6 +1,6 @@
 /* Verifies this node's unverified copies (docs/internals/repair.md#verification): all databases after an unverified
  * snapshot, or a single one after its repair. As soon as an independent copy can be reached, the node compares all
- * rows. If they agree, the copy gets a vote of its own. After a divergence, it first compares the forks.
+ * rows. If they agree, the copy gets a vote of its own. The forks of a diverged database are compared likewise.
  * This part has no deadline: those of divergence.h and of a running comparison suffice. */
 #ifndef RQ_CONSENSUS_COPY_CHECK_H
 #define RQ_CONSENSUS_COPY_CHECK_H

@@ -24,7 +24,7 @@ static rq_err list_databases(const Rq__RepairState *state, rq_buf *ret_list) {
                 if (copy != NULL && copy->database == one.database) {
                         one.source = copy->source;
                         one.index = copy->index;
-                        one.suspects_forks = copy->suspects_forks;
+                        one.is_suspected = copy->source == 0;
                         copies++;
                 }
                 if (count == REPORT_DATABASES_MAX || (count > 0 && one.database <= previous))

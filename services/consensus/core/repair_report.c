@@ -47,11 +47,19 @@ const report_database *repair_report_find(const repair_report *r, uint64_t datab
         return i < database_count(r) && databases_of(r)[i].database == database ? &databases_of(r)[i] : NULL;
 }
 
-const report_database *repair_report_next_copy(const repair_report *r, uint64_t from_database) {
+static const report_database *next_of(const repair_report *r, uint64_t from_database, bool with_forks) {
         for (size_t i = position_of(r, from_database); i < database_count(r); i++)
-                if (databases_of(r)[i].source != 0)
+                if (databases_of(r)[i].source != 0 || (with_forks && databases_of(r)[i].is_suspected))
                         return &databases_of(r)[i];
         return NULL;
+}
+
+const report_database *repair_report_next_copy(const repair_report *r, uint64_t from_database) {
+        return next_of(r, from_database, false);
+}
+
+const report_database *repair_report_next_unconfirmed(const repair_report *r, uint64_t from_database) {
+        return next_of(r, from_database, true);
 }
 
 report_state repair_report_state(const repair_report *r, uint64_t database) {

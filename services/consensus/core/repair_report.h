@@ -28,7 +28,7 @@ typedef struct report_database {
         uint64_t database;
         raft_id source;   /* the database is an unconfirmed copy of this member's; 0: it isn't */
         raft_index index; /* RepairedCopy.index; not sent to other members */
-        bool suspects_forks; /* likewise */
+        bool is_suspected; /* a fork that may have copied wrong rows; likewise */
         report_state state;
 } report_database;
 
@@ -62,6 +62,7 @@ void repair_report_clear_causes(repair_report *r);
 /* The results are borrowed until the report changes. NULL: there is none. */
 const report_database *repair_report_find(const repair_report *r, uint64_t database);
 const report_database *repair_report_next_copy(const repair_report *r, uint64_t from_database);
+const report_database *repair_report_next_unconfirmed(const repair_report *r, uint64_t from_database); /* or a fork */
 const report_cause *repair_report_cause(const repair_report *r, uint64_t database);
 report_state repair_report_state(const repair_report *r, uint64_t database);
 bool repair_report_has_stopped(const repair_report *r);

@@ -16,11 +16,13 @@ enum {
         NODE_AT      = DETAIL_AT + DAMAGE_TEXT_BYTES,
         NOTE_BYTES   = NODE_AT + REPAIR_NODE_BYTES,
         NOTES_MAX    = 65536, /* more than a catalog has databases */
+        IS_DAMAGED   = 1,
+        IS_SUSPECTED = 2,
 };
 
 static void encode_note(const repair_note *n, uint8_t p[static NOTE_BYTES]) {
         rq_put_u64(p, n->database);
-        rq_put_u32(p + 8, n->is_damaged);
+        rq_put_u32(p + 8, (n->is_damaged ? IS_DAMAGED : 0) | (n->is_suspected ? IS_SUSPECTED : 0));
         rq_put_u32(p + 12, n->cause);
         rq_put_u32(p + 16, n->found_count);
         rq_put_u32(p + 20, n->repair_count);
@@ -34,11 +36,12 @@ static void encode_note(const repair_note *n, uint8_t p[static NOTE_BYTES]) {
 }
 
 static bool decode_note(const uint8_t p[static NOTE_BYTES], repair_note *n) {
-        const uint32_t cause = rq_get_u32(p + 12);
+        const uint32_t flags = rq_get_u32(p + 8), cause = rq_get_u32(p + 12);
         if (cause <= DAMAGE_SUSPECTED || cause >= DAMAGE_KINDS)
                 return false;
         *n = (repair_note) {
-                .database = rq_get_u64(p), .is_damaged = rq_get_u32(p + 8) != 0, .cause = (damage_kind) cause,
+                .database = rq_get_u64(p), .cause = (damage_kind) cause,
+                .is_damaged = (flags & IS_DAMAGED) != 0, .is_suspected = (flags & IS_SUSPECTED) != 0,
                 .found_count = rq_get_u32(p + 16), .repair_count = rq_get_u32(p + 20), .found_us = rq_get_u64(p + 24),
                 .repaired_us = rq_get_u64(p + 32), .received_bytes = rq_get_u64(p + 40),
                 .copy_source = rq_get_u64(p + 48), .copy_index = rq_get_u64(p + 56),

@@ -1,4 +1,4 @@
-/* The file *repairs*: one note for each database that is damaged or was repaired on this node
+/* The file *repairs*: one note for each database that is damaged, was repaired or is suspected on this node
  * (docs/internals/disk-format-store.md#repairs). One thread at a time. */
 #ifndef RQ_STORE_REPAIRS_FILE_H
 #define RQ_STORE_REPAIRS_FILE_H
@@ -13,6 +13,7 @@ enum { REPAIR_NODE_BYTES = 256 };
 typedef struct repair_note {
         uint64_t database;
         bool is_damaged;               /* still */
+        bool is_suspected;             /* a fork that may have copied wrong rows, until it is confirmed */
         damage_kind cause;             /* these three describe the latest damage */
         char detail[DAMAGE_TEXT_BYTES];
         uint64_t found_us;             /* by this machine's clock, like repaired_us */

@@ -98,6 +98,25 @@ static void log_found(const repairs *r, const repair_note *note) {
                           "Check the disk. If another node has a good copy, this one will fetch it");
 }
 
+static bool may_be_wrong(const repair_note *note) {
+        return note != NULL && (note->is_suspected || (note->is_damaged && note->cause == DAMAGE_DIVERGED));
+}
+
+/* Forks may have copied this database's wrong rows, also through a fork that is purged by now. Consensus compares them.
+ * Without memory, that is left to the background comparison. */
+static void suspect_forks(repairs *r, uint64_t number) {
+        const database_catalog *c = router_catalog(r->options.router);
+        for (size_t i = 0; i < c->count; i++) {
+                const catalog_entry *fork = &c->entries[i];
+                if (!fork->is_fork || fork->source < number ||
+                    (registry_entry(r->registry, fork->source) != NULL && !may_be_wrong(note_of(r, fork->source))))
+                        continue;
+                repair_note *note = note_for(r, fork->number);
+                if (note != NULL)
+                        note->is_suspected = true;
+        }
+}
+
 /* Without memory nothing is noted, and the damage is found again later. */
 void repairs_note_damage(repairs *r, uint64_t number, damage_kind kind, const char *detail) {
         repair_note *note = note_for(r, number);
@@ -113,6 +132,8 @@ void repairs_note_damage(repairs *r, uint64_t number, damage_kind kind, const ch
         (void) snprintf(note->detail, sizeof note->detail, "%s", detail);
         d->due_us = d->pause_us = 0;
         log_found(r, note);
+        if (kind == DAMAGE_DIVERGED)
+                suspect_forks(r, number);
         (void) notes_save(r);
         rq_wake_signal(&r->wake);
 }
@@ -142,12 +163,17 @@ void notes_close(repairs *r, damaged_database *d, bool was_repaired) {
         rq_wake_signal(&r->wake);
 }
 
+static void confirm(repair_note *note) {
+        note->copy_source = note->copy_index = 0;
+        note->is_suspected = false;
+}
+
 void repairs_note_snapshot(repairs *r) {
         r->is_cancelled = false;
         for (size_t i = 0; i < repair_notes_count(&r->notes); i++) {
                 repair_note *note = &repair_notes_of(&r->notes)[i];
                 damaged_database *d = rq_table_get(&r->damaged_by_number, note->database);
-                note->copy_source = note->copy_index = 0;
+                confirm(note);
                 if (d == NULL)
                         continue;
                 note->source_node[0] = '\0';
@@ -163,7 +189,7 @@ void repairs_confirm(repairs *r, const Rq__RepairedCopy *copy) {
         repair_note *note = note_of(r, copy->database);
         if (note == NULL || note->copy_source != copy->source || note->copy_index != copy->index)
                 return;
-        note->copy_source = note->copy_index = 0;
+        confirm(note);
         r->has_unsaved_notes = true;
         r->options.on_change(r->options.arg);
 }
@@ -172,6 +198,7 @@ void notes_forget_purged(repairs *r) {
         const uint64_t routed = router_catalog(r->options.router)->index;
         repair_note *notes = repair_notes_of(&r->notes);
         size_t kept = 0;
+        uint64_t first_wrong = UINT64_MAX;
         for (size_t i = 0; i < repair_notes_count(&r->notes); i++) {
                 const uint64_t number = notes[i].database;
                 damaged_database *d = rq_table_get(&r->damaged_by_number, number);
@@ -179,14 +206,19 @@ void notes_forget_purged(repairs *r) {
                         notes[kept++] = notes[i];
                         continue;
                 }
+                if (may_be_wrong(&notes[i]) && number < first_wrong)
+                        first_wrong = number;
                 if (d != NULL && r->attempt.database == d)
                         attempt_cancel(r);
                 if (d != NULL)
                         damaged_free(r, d);
-                r->has_unsaved_notes = true;
-                r->options.on_change(r->options.arg);
         }
+        if (kept == repair_notes_count(&r->notes))
+                return;
         r->notes.size = kept * sizeof *notes;
+        suspect_forks(r, first_wrong); /* those that were made after the suspicion arose */
+        r->has_unsaved_notes = true;
+        r->options.on_change(r->options.arg);
 }
 
 /* The last run may have ended between the commit of a repair and its note. */

@@ -9,15 +9,6 @@
 enum { LISTED_MAX = 20, STOPPED_MAX = 32 };
 #define RECENT_US (UINT64_C(6) * 3600 * 1000 * 1000)
 
-/* A purge can break the chain of sources, so every later fork counts. */
-static bool has_later_fork(const repairs *r, uint64_t number) {
-        const database_catalog *c = router_catalog(r->options.router);
-        for (size_t i = c->count; i > 0 && c->entries[i - 1].number > number; i--)
-                if (c->entries[i - 1].is_fork)
-                        return true;
-        return false;
-}
-
 /* Each note is a RepairState of its own. A receiver merges them. */
 static rq_err describe_note(const repairs *r, const repair_note *note, size_t *stopped_count, rq_buf *out) {
         const damaged_database *d = rq_table_get(&r->damaged_by_number, note->database);
@@ -30,13 +21,12 @@ static rq_err describe_note(const repairs *r, const repair_note *note, size_t *s
         details.is_disabled = d != NULL && d->is_out;
         copy.source = note->copy_source;
         copy.index = note->copy_index;
-        copy.suspects_forks = copy.source != 0 && note->cause == DAMAGE_DIVERGED && has_later_fork(r, note->database);
         state.unwritable = &copy.database;
         state.n_unwritable = (d != NULL && d->is_unwritable) || registry_refuses(r->registry, note->database);
         state.stopped = stopped;
         state.n_stopped = state.n_unwritable > 0 && (*stopped_count)++ < STOPPED_MAX;
         state.copies = copies;
-        state.n_copies = note->copy_source != 0;
+        state.n_copies = note->copy_source != 0 || note->is_suspected;
         const size_t size = rq__repair_state__get_packed_size(&state);
         const rq_err e = rq_buf_reserve(out, size);
         if (e >= 0 && size > 0)
@@ -91,7 +81,7 @@ static json_t *note_json(const repairs *r, const repair_note *note) {
 
 json_t *repairs_status_of(const repairs *r, uint64_t number) {
         const repair_note *note = note_of(r, number);
-        return note != NULL ? note_json(r, note) : json_pack("{s:s}", "state", "none");
+        return note != NULL && note->found_count > 0 ? note_json(r, note) : json_pack("{s:s}", "state", "none");
 }
 
 /* A clock that was set far back must not prolong the time. */
@@ -118,15 +108,18 @@ static int by_urgency(const void *a, const void *b) {
 }
 
 json_t *repairs_status(const repairs *r) {
-        const size_t count = repair_notes_count(&r->notes);
-        RQ_CLEANUP(rq_freep) const repair_note **order = calloc(count + 1, sizeof(const repair_note *));
+        const size_t note_count = repair_notes_count(&r->notes);
+        RQ_CLEANUP(rq_freep) const repair_note **order = calloc(note_count + 1, sizeof(const repair_note *));
+        size_t count = 0;
         json_int_t found = 0, repaired = 0;
         if (order == NULL)
                 return NULL;
-        for (size_t i = 0; i < count; i++) {
-                order[i] = &repair_notes_of(&r->notes)[i];
-                found += order[i]->found_count;
-                repaired += order[i]->repair_count;
+        for (size_t i = 0; i < note_count; i++) {
+                const repair_note *note = &repair_notes_of(&r->notes)[i];
+                if (note->found_count > 0) /* else it was only suspected */
+                        order[count++] = note;
+                found += note->found_count;
+                repaired += note->repair_count;
         }
         qsort(order, count, sizeof(const repair_note *), by_urgency);
         json_t *databases = json_array();

@@ -378,26 +378,44 @@ def a_second_divergence_stops_only_that_database(c):
 
 def forks_of_wrong_rows_are_repaired(c):
     """No outcome shows the wrong row. The ballast keeps the background comparison from the forks."""
-    with tempfile.TemporaryDirectory(prefix="rqtest-", dir=c.args.dir) as extension:
-        cluster = c.tenants(["default", "ballast"], flags=fragile(extension))
-        leader, victim = led(cluster), cluster.followers()[0]
-        root = Base(leader)
-        Base(leader, "ballast").execute(ROWS % (300_000, "i"))
-        root.execute("INSERT INTO t(id, v) VALUES(0, fragile('not %s'))" % victim.mark)
-        for source, fork in (("default", "child"), ("child", "grandchild"), ("default", "sibling")):
-            c.need(root.ask("POST", "/databases/%s/fork/%s" % (source, fork)).status == 201, "a fork")
-        c.need(root.ask("DELETE", "/databases/child").status < 300, "a drop")
-        root.execute("DELETE FROM who WHERE fragile('not %s')" % victim.mark)
-        await_state(victim, "default", "repaired")
-        wait_for("the copy to be confirmed", LONG, lambda: repairs(victim)["default"]["last_repair"]["confirmed"], 0.05)
-        c.check({"grandchild", "sibling"} <= repairs(victim).keys(), "the copy was confirmed before the forks were compared")
-        for name in ("default", "grandchild", "sibling"):
-            c.check(await_state(victim, name, "repaired")["cause"] == "diverged", "the cause of " + name)
-            c.check(Base(victim, name).values("SELECT v FROM t WHERE id = 0") == [1], "the row of " + name)
-        wait_for("all copies to be confirmed", LONG, lambda: all(d.get("last_repair", {}).get("confirmed") for d in repairs(victim).values()), 0.2)
-        c.check("ballast" not in repairs(victim), "another database was repaired")
-        c.check(not any("broke the message contract" in node.log() for node in cluster), "the nodes have rejected each other's messages")
-        c.without_snapshots(cluster)
+    for source, mishap in (("default", None), ("shop", "restart"), ("shop", "purge")):
+        with tempfile.TemporaryDirectory(prefix="rqtest-", dir=c.args.dir) as extension:
+            cluster = c.tenants(["default", "ballast", "shop"], flags=fragile(extension))
+            leader, victim = led(cluster), cluster.followers()[0]
+            root = Base(leader)
+            Base(leader, "ballast").execute(ROWS % (300_000, "i"))
+            forks = [(source, "early"), (source, "child"), ("child", "grandchild"), (source, "sibling"), (source, "dropped")]
+            for parent, fork in forks:
+                c.need(root.ask("POST", "/databases/%s/fork/%s" % (parent, fork)).status == 201, "a fork")
+                if fork == "early":
+                    Base(leader, source).execute("INSERT INTO t(id, v) VALUES(0, fragile('not %s'))" % victim.mark)
+            for name in ("child", "dropped"):
+                root.json("DELETE", "/databases/" + name)
+            root.json("POST", "/databases/child/purge")
+            Base(leader, source).execute("DELETE FROM who WHERE fragile('not %s')" % victim.mark)
+            wait_for("the divergence", LONG, lambda: source in repairs(victim), 0.01)
+            if mishap:
+                victim.kill_tree()
+                if mishap == "purge":
+                    root.json("DELETE", "/databases/" + source)
+                    root.json("POST", "/databases/%s/purge" % source)
+                victim.start()
+                lead(cluster, next(node for node in cluster if node not in (leader, victim)))
+            wrong = {"grandchild", "sibling", "dropped"} | (set() if mishap == "purge" else {source})
+            for name in wrong:
+                c.check(await_state(victim, name, "repaired")["cause"] == "diverged", "the cause of " + name)
+            root.json("POST", "/databases/dropped/undrop")
+            for name in wrong:
+                summary(victim, name)
+                c.check(Base(victim, name).values("SELECT v FROM t WHERE id = 0") == [1], "the row of " + name)
+            wait_for("all copies to be confirmed", LONG, lambda: all(d.get("last_repair", {}).get("confirmed") for d in repairs(victim).values()), 0.2)
+            wait_for("a status with only these databases", LONG, lambda: repairs(victim).keys() == wrong, 0.2)
+            notes = pathlib.Path(store_path(victim, "repairs"))
+            wait_for("all suspicions to end", LONG, lambda: not any(notes.read_bytes()[24::520]), 0.2)
+            c.check(not any("broke the message contract" in node.log() for node in cluster), "the nodes have rejected each other's messages")
+            c.without_snapshots(cluster)
+            for node in cluster:
+                node.stop()
 
 
 def an_erasure_reaches_the_quarantine(c):
