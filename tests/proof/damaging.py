@@ -31,10 +31,15 @@ def directory_of(node, number):
     return os.path.join(node.data_dir, "store", *(("databases", str(number)) if number else ()))
 
 
-def comparison(node, needed=None):
+def comparison(node, needed=None, meanwhile=lambda: None):
     """Makes all nodes verify all pages, and compare all rows. Returns the result if it covers the needed nodes (default: all), or None."""
+    def ended():
+        meanwhile()
+        state = document(ask(node, "GET", "/consistency"))
+        return state if state["state"] != "running" else None
+
     document(ask(node, "POST", "/consistency"))
-    found = wait_for("the end of a comparison", 300, lambda: [one for one in [document(ask(node, "GET", "/consistency"))] if one["state"] != "running"], 0.1)[0]
+    found = wait_for("the end of a comparison", 300, ended, 0.1)
     missing = [name for name in found["silent"] if needed is None or any(name == one.node_id for one in needed)]
     return found if found["state"] == "done" and not missing else None
 
@@ -137,13 +142,13 @@ class Damaging:
             elif now - one.end >= LINGER_SECONDS:
                 one.cause.log_to = min(one.cause.log_to, os.path.getsize(one.node.log_path))
 
-    def _hurry(self):
+    def _hurry(self, meanwhile):
         """The scrub takes long for a large database, and only a checkpoint reads all of a WAL. A replica's faults never end, so it isn't needed."""
         with contextlib.suppress(HttpFailure, Refused):
             for one in self.current():
                 if one.page.place == "WAL":
                     ask(one.node, "POST", "/snapshot?timeout=1s")
-            if is_clean(comparison(self.rng.choice(self.full), self.full)):
+            if is_clean(comparison(self.rng.choice(self.full), self.full, meanwhile)):
                 for one in self.current():
                     one.is_vouched_for = one.page.may_become_right() or one.page.place == "WAL"
 
@@ -151,12 +156,17 @@ class Damaging:
         """Without other faults. Returns the damage that isn't over by then. Pages that need no repair may take until their comparison has ended."""
         begin = hurried = time.monotonic()
 
+        def watch():
+            """A comparison with a distant replica can outlast the time limit, long after the repair that it has started."""
+            if time.monotonic() - begin < seconds:
+                self.refresh()
+
         def is_settling():
             return all(one.is_vouched_for for one in self.current()) and time.monotonic() - hurried < SETTLE_SECONDS + ASK_SECONDS
 
         while self.current() and (time.monotonic() - begin < seconds or is_settling()):
             if time.monotonic() - hurried >= COMPARE_EVERY:
-                self._hurry()
+                self._hurry(watch)
                 hurried = time.monotonic()
             self.refresh()
             time.sleep(0.1)
