@@ -248,8 +248,12 @@ static void begin_fork(slot *from, apply_output *out) {
         const registry *r = from->registry;
         database *source = &from->db;
         slot *s = slot_find(r, out->state.index);
-        if (s == NULL || s->phase != SLOT_FORKING) { /* the source must still restart before the marker */
+        if (s == NULL || s->phase != SLOT_FORKING) {
                 (void) sqlite3_close(RQ_TAKE(out->fork_reader, NULL));
+                /* The fork failed while its source was halted, and is repaired by itself. A source that awaits a
+                 * snapshot must still restart before the marker. */
+                if (slot_has_writer(from))
+                        apply_thread_fork_ended(source->writer);
                 return;
         }
         if (out->fork_reader == NULL) { /* the source restarts before the marker */

@@ -324,6 +324,32 @@ def a_large_repair_outlasts_kills(c):
     c.without_snapshots(cluster)
 
 
+def a_fork_during_a_repair_holds_no_checkpoints(c):
+    """The repaired source applies the fork's entry, but the fork is repaired by itself."""
+    cluster = c.tenants(["shop"], rows=400, value="randomblob(50000)")
+    leader, victim = led(cluster), cluster.followers()[0]
+    root = Base(leader)
+    path = damage(victim, "shop", break_schema)
+    wait_for("the transfer", LONG, lambda: any(file.stat().st_size for file in path.glob("repair/*")) or (path / "aside/1").exists(), 0.002)
+    receiver, sources = processes(victim, "rq-store"), [proc for node in cluster if node is not victim for proc in processes(node, "rq-store")]
+    try:    # The transfer must last until the receiver has given up copying the fork.
+        signal_all(receiver, signal.SIGSTOP)
+        c.need(root.ask("POST", "/databases/shop/fork/copy").status == 201, "a fork")
+        signal_all(sources, signal.SIGSTOP)
+        signal_all(receiver, signal.SIGCONT)
+        wait_for("the fork to fail", LONG, lambda: "is a fork of a database that is damaged" in victim.log() or (path / "aside/1").exists(), 0.05)
+    finally:
+        signal_all(receiver + sources, signal.SIGCONT)
+    await_state(victim, "shop", "repaired")
+    c.equal(cluster, "copy")
+    path = directory(victim, "copy")
+    Base(leader, "shop").execute("INSERT INTO t(v) VALUES(1)")
+    root.json("DELETE", "/databases/copy")
+    root.json("POST", "/databases/copy/purge")
+    wait_for("the purge, which needs a checkpoint of all databases", LONG, lambda: not path.exists(), 0.2)
+    c.equal(cluster, "shop")
+
+
 def repairs_during_forks_and_purges(c):
     rng = random.Random(c.args.seed)
     cluster, numbers = c.filled(["a", "b", "c"], flags=PATIENT, row_bytes=100_000)
@@ -473,7 +499,7 @@ if __name__ == "__main__":
     sys.exit(cases.main([a_repair_among_many_transfers_little, a_leader_repairs_one_database, three_nodes_with_different_damage_all_heal,
                          files_that_vanish_under_a_running_node_are_repaired,
                          the_default_database_is_repaired_by_itself, a_single_node_keeps_its_neighbors_without_the_default_database,
-                         a_damaged_source_is_passed_over, a_large_repair_outlasts_kills,
+                         a_damaged_source_is_passed_over, a_large_repair_outlasts_kills, a_fork_during_a_repair_holds_no_checkpoints,
                          repairs_during_forks_and_purges, a_second_divergence_stops_only_that_database, forks_of_wrong_rows_are_repaired,
                          an_erasure_reaches_the_quarantine, a_purge_reaches_a_quarantine_of_all_databases,
                          a_lone_default_database_gets_a_snapshot], Case, parser.parse_args()))
