@@ -41,7 +41,8 @@ void check_overdue(world *w, uint64_t number, const sim_request *r) {
         /* In the store it waits for an index that the node may not get for a while: also what a disk did when
          * everything was healed takes its time, and so does a snapshot, or an entry that stores can't get past. */
         if (r->passed_on && (!w->healed || w->tuning.snapshots || w->o.mode == WORLD_LIFE || w->tuning.obstacles ||
-                             w->tuning.differing || r->invoked_us < w->faults.healed_us + SETTLING_US))
+                             w->tuning.differing || faults_snapshot_is_due(w) ||
+                             r->invoked_us < w->faults.healed_us + SETTLING_US))
                 return;
         world_fail(w, "requests", "request %lu on node %u, asked at %lu us, was never answered", (unsigned long) number,
                    n->number,
