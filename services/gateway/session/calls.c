@@ -462,4 +462,12 @@ void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
         request->interactive = (message_interactive) { .step = STEP_ROLLBACK, .id = *transaction };
         *(caller *) exchange_own(ex) = (caller) { .kind = CALL_ROLLBACK };
         send_rollback(ex);
+        ipc_link *store = ipc_connector_link(gw->store);
+        if (store != NULL) /* before a response says so: a transaction of /db/tx outlives this process */
+                ipc_link_write_out(store, 0);
+}
+
+bool call_discards_are_written(const gateway *gw) {
+        const ipc_link *store = ipc_connector_link(gw->store);
+        return store != NULL && ipc_link_queued_bytes(store) == 0;
 }

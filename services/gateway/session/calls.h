@@ -78,5 +78,7 @@ exchange *call_of(const exchange *client);
 
 /* Rolls back a transaction, without waiting for the outcome. */
 void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction);
+/* Whether the store gets all rollbacks so far, even if this process dies now. False: its socket is full. */
+bool call_discards_are_written(const gateway *gw);
 
 #endif

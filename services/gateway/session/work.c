@@ -203,11 +203,14 @@ static void complete_step(session_work *w, const call_result *done, session_even
                 return;
         }
         char cause[384], text[512];
-        (void) snprintf(text, sizeof text, "%s. The transaction was rolled back: run it again from the beginning",
-                        call_failure_text(done, cause, sizeof cause));
+        const bool may_live = w->protocol->is_stateless && outcome == ON_TIMEOUT && !call_discards_are_written(s->gw);
+        (void) snprintf(text, sizeof text, "%s. %s", call_failure_text(done, cause, sizeof cause),
+                        may_live ? "The store is too busy to take the rollback: don't commit this transaction, and "
+                                   "run it again from the beginning"
+                                 : "The transaction was rolled back: run it again from the beginning");
         call_result lost = *done;
         lost.document = rq_bytes_text(text);
-        lost.fields.error = lost.fields.request_error = ERROR_NOT_COMMITTED;
+        lost.fields.error = lost.fields.request_error = may_live ? ERROR_OUTCOME_UNKNOWN : ERROR_NOT_COMMITTED;
         respond(w, action, &lost);
 }
 

@@ -27,8 +27,8 @@ bool channel_connect(world *w, sim_node *n, channel_kind kind, const rq_uuid *ga
         const bool listens = kind == CHANNEL_STORE ? n->store.up : n->services != NULL;
         if (!listens || ends[SIDE_GATEWAY].is_open || ends[SIDE_SERVICE].is_open)
                 return false;
-        ends[SIDE_GATEWAY] = (channel_end) { n, kind, SIDE_GATEWAY, true, *gateway, {0} };
-        ends[SIDE_SERVICE] = (channel_end) { n, kind, SIDE_SERVICE, true, {{0}}, {0} };
+        ends[SIDE_GATEWAY] = (channel_end) { n, kind, SIDE_GATEWAY, true, *gateway, {0}, 0 };
+        ends[SIDE_SERVICE] = (channel_end) { n, kind, SIDE_SERVICE, true, {{0}}, {0}, 0 };
         rq_put_u64(ends[SIDE_SERVICE].incarnation.bytes, kind == CHANNEL_STORE ? n->store.incarnation : n->incarnation);
         channel_send(w, &ends[SIDE_GATEWAY], &(ipc_frame) { .type = IPC_HELLO });
         return true;
@@ -45,6 +45,8 @@ void channel_send(world *w, const channel_end *from, const ipc_frame *frame) {
         service_faults_on_frame(w, to->n, frame->type);
 }
 
+void channel_write_out(const channel_end *from) { channel_peer(from)->written = count_of(channel_peer(from)); }
+
 static void keep_first(channel_end *end, size_t count) {
         for (size_t i = count; i < count_of(end); i++)
                 free(frames_of(end)[i]);
@@ -60,8 +62,10 @@ void channel_close(world *w, channel_end *end, bool is_abrupt) {
         rq_buf_done(&end->inbox);
         if (!peer->is_open)
                 return;
-        if (is_abrupt)
-                keep_first(peer, world_random(w, count_of(peer) + 1));
+        if (is_abrupt) {
+                const size_t count = world_random(w, count_of(peer) + 1);
+                keep_first(peer, count > peer->written ? count : peer->written);
+        }
         plan_read(w, peer);
 }
 
@@ -78,6 +82,7 @@ void channel_read(world *w, channel_end *end, channel_taker *take) {
         store_frame *first = frames_of(end)[0];
         const ipc_frame frame = store_frame_open(first);
         rq_buf_consume(&end->inbox, sizeof(store_frame *));
+        end->written -= end->written > 0;
         world_trace(w, (trace_record) { .event = end->side == SIDE_GATEWAY ? TRACE_TO_GATEWAY : TRACE_FROM_GATEWAY,
                                         .node = (uint8_t) end->n->number, .peer = TRACE_NOBODY,
                                         .flag = end->kind == CHANNEL_STORE, .term = frame.type,

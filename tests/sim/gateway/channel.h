@@ -21,6 +21,7 @@ typedef struct channel_end {
         bool is_open;
         rq_uuid incarnation; /* of the process at this end */
         rq_buf inbox;        /* pointers to store_frame */
+        size_t written;      /* so many of them are in the socket for certain */
 } channel_end;
 
 typedef struct channel { channel_end ends[2]; } channel;
@@ -30,6 +31,7 @@ channel_end *channel_peer(const channel_end *end);
 /* Opens both ends, and sends HELLO to the service. False: that is down, or still has the previous connection. */
 bool channel_connect(world *w, sim_node *n, channel_kind kind, const rq_uuid *gateway);
 void channel_send(world *w, const channel_end *from, const ipc_frame *frame);
+void channel_write_out(const channel_end *from);
 void channel_close(world *w, channel_end *end, bool is_abrupt);
 bool channel_has_unread(const channel_end *end);
 

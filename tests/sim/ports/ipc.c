@@ -151,7 +151,12 @@ void ipc_link_hear_out(ipc_link *link) {
 }
 
 /* No frame ever waits for room in a socket. */
-void ipc_link_write_out(ipc_link *link, int wait_ms) { (void) link, (void) wait_ms; }
+void ipc_link_write_out(ipc_link *link, int wait_ms) {
+        (void) wait_ms;
+        if (is_gateways(link) && is_up(link) && !link->n->process.dying)
+                channel_write_out(link->end);
+}
+
 size_t ipc_link_queued_bytes(const ipc_link *link) { return link->reserved.size; }
 
 bool ipc_link_has_unread(const ipc_link *link) { return channel_has_unread(link->end); }

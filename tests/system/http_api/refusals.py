@@ -160,6 +160,22 @@ def a_store_that_hangs(c):
 
 
 @proxy_form.direct_only(proxy_form.CHOOSES_NODE)
+def a_gateway_that_dies_before_its_rollback_arrives(c):
+    """A large statement fills the socket of the store, so the rollback behind it dies with the gateway."""
+    node = ready(c)
+    execute(node, "CREATE TABLE t(v)")
+    for size, code in ((10, "NOT_COMMITTED"), (4_000_000, "OUTCOME_UNKNOWN")):
+        name = begin(node, "INSERT INTO t VALUES('first')")
+        with frozen(node.find("rq-store")):
+            response = send(node, "POST", name + "?timeout=1s", [["INSERT INTO t VALUES(?)", "x" * size]])
+            signal_all(node.find("rq-gateway"), signal.SIGKILL)
+        expect(c, "a statement of %d bytes" % size, response, 504, code)
+        wait_for("the next gateway", 60.0, lambda: query(node, "SELECT count(*) FROM t") == [(0,)])
+        if code == "NOT_COMMITTED":
+            expect(c, "its commit", send(node, "POST", name + "/commit", ""), 404, code)
+
+
+@proxy_form.direct_only(proxy_form.CHOOSES_NODE)
 def a_store_that_stays_down(c):
     """A write waits for a store that restarts. If none comes, the write is not done, so the client can take it to another node."""
     cluster = c.started(3)
@@ -303,5 +319,6 @@ def losing_the_majority(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((wrong_requests, garbage_after_a_write, users, a_store_that_hangs, a_store_that_stays_down, commits_that_wait_for_the_write_lock, reads_that_time_out,
+    sys.exit(cases.main((wrong_requests, garbage_after_a_write, users, a_store_that_hangs, a_gateway_that_dies_before_its_rollback_arrives,
+                         a_store_that_stays_down, commits_that_wait_for_the_write_lock, reads_that_time_out,
                          a_load_ends_a_transaction, losing_the_majority), cases.Case, cases.arguments(__doc__).parse_args()))
