@@ -52,12 +52,15 @@ static bool served(world *w) {
         return all;
 }
 
-/* Who differed has the database of another one: clients write until that is so. */
+/* Who differed has the database of another one: clients write until that is so. Once a wrong database has spread, they
+ * write until its values are overwritten, since a dispute about rows withholds snapshots. */
 static bool healed(const world *w) {
         bool all = true;
-        for (unsigned i = 0; i < w->node_count; i++)
-                all &= !usable(w, w->nodes[i]) || !store_differs(w, &w->nodes[i]->store.now);
-        return (all || w->checks.spread || w->checks.has_sole_source) && repairs_are_finished(w);
+        for (unsigned i = 0; i < w->node_count; i++) {
+                const store_state *s = &w->nodes[i]->store.now;
+                all &= !usable(w, w->nodes[i]) || !(w->checks.spread ? store_has_odd_value(s) : store_differs(w, s));
+        }
+        return (all || w->checks.has_sole_source) && repairs_are_finished(w);
 }
 
 static bool settled(const world *w) {

@@ -146,6 +146,7 @@ void store_set_aside(world *w, sim_node *n, raft_index index, uint64_t own, uint
 void store_digest(world *w, sim_node *n, raft_index index, uint64_t database, rq_bytes entry);
 void store_report(world *w, sim_node *n); /* APPLIED */
 bool store_differs(const world *w, const store_state *s); /* from what the log says */
+bool store_has_odd_value(const store_state *s);
 
 /* Long writes, and the read horizon (store_horizon.c). */
 uint64_t store_long_write_us(world *w, const sim_node *n, rq_bytes records);

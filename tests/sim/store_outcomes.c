@@ -10,10 +10,11 @@ enum { MARK_ENTRIES = 16, MARKED_DATABASES = 3, ODD_WRITES = 24, RESTART_US = 50
 
 static uint64_t dice_of(const world *w, uint64_t request) { return rq_hash_mix(w->o.seed + 1, request); }
 
-/* Until it has another node's database: then its cause counts as removed. */
+/* Until it has another node's database: then its cause counts as removed. So it does after healing if its database has
+ * spread, because no majority may be left to refute it. */
 static bool comes_out_odd(const world *w, const sim_node *n, uint64_t request) {
-        return w->tuning.differing && !n->store.cured && rq_hash_mix(w->o.seed, 3) % w->founder_count == n->number &&
-               dice_of(w, request) % ODD_WRITES == 0;
+        return w->tuning.differing && !n->store.cured && !(w->healed && w->checks.spread) &&
+               rq_hash_mix(w->o.seed, 3) % w->founder_count == n->number && dice_of(w, request) % ODD_WRITES == 0;
 }
 
 static uint64_t content_of(const world *w, const store_state *s, uint64_t database) {
@@ -23,11 +24,15 @@ static uint64_t content_of(const world *w, const store_state *s, uint64_t databa
         return hash | 1;
 }
 
-bool store_differs(const world *w, const store_state *s) {
-        bool differs = s->outcomes_differ || repairs_corruption(w, s) != 0;
+bool store_has_odd_value(const store_state *s) {
+        bool is_odd = false;
         for (size_t i = 0; i < STORE_REGISTERS; i++)
-                differs |= (s->registers[i] & STORE_ODD_VALUE) != 0;
-        return differs;
+                is_odd |= (s->registers[i] & STORE_ODD_VALUE) != 0;
+        return is_odd;
+}
+
+bool store_differs(const world *w, const store_state *s) {
+        return s->outcomes_differ || repairs_corruption(w, s) != 0 || store_has_odd_value(s);
 }
 
 void store_come_to(world *w, sim_node *n, const record_header *header, const request_body *write) {
