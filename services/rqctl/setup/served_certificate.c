@@ -12,6 +12,9 @@
 
 enum { CONNECT_S = 3, HANDSHAKE_S = 10, TUNNEL_S = 120 /* ssh may ask for a password */ };
 
+/* A node closes all connections to its Raft port when its cluster forms, which a renewal can bring about. */
+enum { HANDSHAKE_ATTEMPTS = 3 };
+
 static void context_freep(SSL_CTX **context) { SSL_CTX_free(*context); }
 static void ssl_freep(SSL **ssl) { SSL_free(*ssl); }
 
@@ -45,7 +48,8 @@ static int connect_to(const char *address, char why[static SERVED_WHY_BYTES]) {
         return connected;
 }
 
-static served shake_hands(const served_question *q, int fd, int timeout_s, char why[static SERVED_WHY_BYTES]) {
+static served shake_hands(const served_question *q, int fd, int timeout_s, bool *ret_is_cut,
+                          char why[static SERVED_WHY_BYTES]) {
         RQ_CLEANUP(context_freep) SSL_CTX *context = SSL_CTX_new(TLS_client_method());
         RQ_CLEANUP(ssl_freep) SSL *ssl = context != NULL ? SSL_new(context) : NULL;
         if (ssl == NULL || X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority_certificate(q->ca)) != 1 ||
@@ -56,7 +60,10 @@ static served shake_hands(const served_question *q, int fd, int timeout_s, char 
         SSL_set_verify(ssl, SSL_VERIFY_PEER, NULL);
         set_timeout(fd, SO_RCVTIMEO, timeout_s);
         ERR_clear_error();
-        const bool is_verified = SSL_connect(ssl) == 1;
+        const int failure = SSL_get_error(ssl, SSL_connect(ssl));
+        const bool is_verified = failure == SSL_ERROR_NONE;
+        *ret_is_cut = failure == SSL_ERROR_SYSCALL ||
+                      ERR_GET_REASON(ERR_peek_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING;
         /* Waits for the node to close, which otherwise may log that the handshake was cut short. */
         if (is_verified && SSL_shutdown(ssl) == 0)
                 (void) SSL_peek(ssl, (char[1]) {0}, 1);
@@ -65,7 +72,9 @@ static served shake_hands(const served_question *q, int fd, int timeout_s, char 
         if (is_verified && X509_cmp(SSL_get0_peer_certificate(ssl), q->expected) == 0)
                 return SERVED_EXPECTED;
         if (!is_verified && verdict == X509_V_OK) {
-                (void) snprintf(why, SERVED_WHY_BYTES, "no TLS handshake");
+                (void) snprintf(why, SERVED_WHY_BYTES, "%s",
+                                *ret_is_cut ? "the connection was closed during the TLS handshake"
+                                            : "no TLS handshake");
                 return SERVED_NOTHING;
         }
         (void) snprintf(why, SERVED_WHY_BYTES, "it serves another certificate%s%s", is_verified ? "" : ": ",
@@ -73,17 +82,27 @@ static served shake_hands(const served_question *q, int fd, int timeout_s, char 
         return SERVED_OTHER;
 }
 
-served served_certificate_check(const served_question *q, char why[static SERVED_WHY_BYTES]) {
+static served attempt(const served_question *q, bool *ret_is_cut, char why[static SERVED_WHY_BYTES]) {
         ssh_tunnel tunnel;
+        *ret_is_cut = false;
         if (q->from == NULL) {
                 RQ_CLEANUP(rq_closep) int fd = connect_to(q->address, why);
-                return fd >= 0 ? shake_hands(q, fd, HANDSHAKE_S, why) : SERVED_NOTHING;
+                return fd >= 0 ? shake_hands(q, fd, HANDSHAKE_S, ret_is_cut, why) : SERVED_NOTHING;
         }
         if (!ssh_tunnel_open(q->ssh, q->from, q->address, &tunnel)) {
                 (void) snprintf(why, SERVED_WHY_BYTES, "cannot run ssh");
                 return SERVED_NOTHING;
         }
-        const served result = shake_hands(q, tunnel.fd, TUNNEL_S, why);
+        const served result = shake_hands(q, tunnel.fd, TUNNEL_S, ret_is_cut, why);
         ssh_tunnel_close(&tunnel);
         return result;
+}
+
+served served_certificate_check(const served_question *q, char why[static SERVED_WHY_BYTES]) {
+        for (int count = 1;; count++) {
+                bool is_cut;
+                const served result = attempt(q, &is_cut, why);
+                if (!is_cut || count == HANDSHAKE_ATTEMPTS || http_cancelled)
+                        return result;
+        }
 }

@@ -21,7 +21,7 @@ typedef struct served_question {
         const X509 *expected;
 } served_question;
 
-/* Unless the result is SERVED_EXPECTED, `why` describes it. */
+/* Repeats a handshake that the other side cuts short. Unless the result is SERVED_EXPECTED, `why` describes it. */
 served served_certificate_check(const served_question *q, char why[static SERVED_WHY_BYTES]);
 
 #endif

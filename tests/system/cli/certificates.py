@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """rqctl certificates renew, and what the programs say about expired certificates. tests/systemd/secure_install.py uses a real sshd."""
 
+import itertools
 import json
 import os
 import pathlib
@@ -17,6 +18,7 @@ import cases
 from cluster_nodes import Refused, ask, execute, query, wait_for
 from rqnode import HANG, Client, HttpFailure, free_port
 from rqproxy import Proxy
+from slow_link import SlowLink
 
 sys.path.insert(0, os.path.join(cases.ROOT, "packaging/django/rq_django"))
 import stream
@@ -26,7 +28,7 @@ DAY = 86400
 LONG_AGO, EXPIRY, FUTURE = "20190101000000Z", "20200102030405Z", "20900102030405Z"
 EXPIRED, NOT_YET = "has expired (valid until 2020-01-02T03:04:05Z)", "is not valid yet (valid from 2090-01-02T03:04:05Z)"
 
-# Stands for ssh. Each host is a directory, and a file "down" in it makes the login fail.
+# Stands for ssh. Each host is a directory, and a file "down" in it makes the login fail. A file "cut" ends the next tunnel at once.
 SSH = r"""#!/usr/bin/env python3
 import os, re, select, socket, subprocess, sys
 words = sys.argv[1:]
@@ -34,6 +36,9 @@ machine = os.path.join(os.path.dirname(os.path.abspath(__file__)), words[words.i
 if os.path.exists(machine + "/down"):
     sys.exit(255)
 if "-W" in words:
+    if os.path.exists(machine + "/cut"):
+        os.unlink(machine + "/cut")
+        sys.exit(0)
     host, port = words[words.index("-W") + 1].rsplit(":", 1)
     if os.path.exists(machine + "/hidden-port"):
         with open(machine + "/hidden-port") as f:
@@ -214,6 +219,22 @@ def expired_certificates_are_named_and_renewed(c):
     replica.wait_ready()
 
 
+def a_cut_handshake_is_repeated(c):
+    """When a renewal lets a cluster form, its nodes close all connections to their Raft ports."""
+    (node,) = c.init(1, "--secure")
+    c.start([node])
+    node.wait_ready()
+    with SlowLink() as link:
+        link.route(node.raft_port)
+        link.route(node.http_port)
+        renew = f"{' '.join(link.prefix)} {RENEW} n1"
+        link.connection_bytes = itertools.cycle([100, 100, sys.maxsize]).__next__
+        c.expect(0, renew, "n1 serves new certificates")
+        c.check(len(link.dialed) >= 6, f"only {len(link.dialed)} connections have crossed the link")
+        link.connection_bytes = lambda: 100
+        c.expect(1, renew, "closed during the TLS handshake", "incomplete for n1.")
+
+
 def the_ca_of_a_single_node_expires(c):
     (node,) = c.init(1, "--secure")
     c.redate("nodes-ca.pem")
@@ -289,7 +310,9 @@ def packaged_nodes_are_reached_through_ssh(c):
     c.expect(1, f"rqctl init --dir other n2={witness.address()} unused=192.0.2.1 && {renew} --dir other n2", "not from this directory's CA")
     c.check(all(path.read_bytes() == text for path, text in before.items()), "a failed renewal has changed a file")
 
+    (witness.machine / "cut").touch()
     c.expect(0, renew, "n1 serves new", "n2 serves new")
+    c.check(not (witness.machine / "cut").exists(), "no tunnel was opened")
     full.wait_ready()
     for node in members:
         changed = c.files("etc/rq/credentials/*/node.pem", node.machine) | c.files("etc/rq/credentials/*/http-cert.pem", node.machine)
@@ -323,6 +346,6 @@ def an_advertised_address_of_the_other_family_is_reported(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main([no_request_fails, expired_certificates_are_named_and_renewed, the_ca_of_a_single_node_expires,
+    sys.exit(cases.main([no_request_fails, expired_certificates_are_named_and_renewed, a_cut_handshake_is_repeated, the_ca_of_a_single_node_expires,
                          an_expired_client_certificate_is_named, packaged_nodes_are_reached_through_ssh, init_writes_what_clients_accept,
                          an_advertised_address_of_the_other_family_is_reported], Operator, cases.arguments(__doc__).parse_args()))
