@@ -33,6 +33,7 @@ problems = []
 checks = 0
 
 
+@functools.cache
 def rel(path):
     return path.relative_to(ROOT).as_posix()
 
@@ -44,10 +45,10 @@ def check(ok, text):
         problems.append(text)
 
 
+@functools.cache
 def includes(path):
     text = path.read_text()
-    for m in INCLUDE.finditer(text):
-        yield text.count("\n", 0, m.start()) + 1, m.group(1), m.group(2)
+    return [(text.count("\n", 0, m.start()) + 1, m.group(1), m.group(2)) for m in INCLUDE.finditer(text)]
 
 
 # The client protocols use these headers of proto/, which define no message.

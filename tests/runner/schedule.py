@@ -31,14 +31,11 @@ class Run:
         return max(LEAST_DEMAND, min(HEADROOM * job.expected.cores, max(1.0, job.expected.cores))) if job.is_suite else 2 * LEAST_DEMAND
 
     def is_due(self, job: Job) -> bool:
-        """Whether it could start if processors were free."""
-        both = self.waiting + self.running
-        if any(j.name in job.needs for j in both):
-            return False
+        """Whether it could start if processors were free, given that what it needs has ended."""
         if job.background:    # a compiler leaves no idle time
             return not any(j.background or (j.parallel and not j.is_suite) for j in self.running)
         if self.is_final(job):    # one of each kind at a time
-            return all(j.alone or j.fills for j in both) and not any(j.alone == job.alone for j in self.running)
+            return all(j.alone or j.fills for j in self.waiting + self.running) and not any(j.alone == job.alone for j in self.running)
         return True
 
     def is_final(self, job: Job) -> bool:
@@ -48,7 +45,8 @@ class Run:
     def next_job(self) -> Job | None:
         """While a build or a parallel job waits, smaller ones get only the share that it won't need. Otherwise they would starve it."""
         free = self.cores - sum(map(self.demand, self.running))
-        for job in filter(self.is_due, self.waiting):
+        unfinished = {job.name for job in self.waiting + self.running}
+        for job in (j for j in self.waiting if unfinished.isdisjoint(j.needs) and self.is_due(j)):
             if not self.running or self.is_final(job) or job.background or self.demand(job) <= free:
                 return job
             if job.parallel:
