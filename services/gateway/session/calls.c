@@ -100,6 +100,11 @@ static void fail(exchange *ex, unsigned status, error_code error, const char *te
         finish(ex, &result);
 }
 
+static void roll_back(exchange *ex, call_result *result) {
+        result->ended = true;
+        result->may_live = !call_discard(ex->gw, ex->params.database, operation_transaction(ex));
+}
+
 /* Proposes what the store has prepared. Those fields are the result, and the request may have the entry's key. */
 static void propose(exchange *ex, operation_done *done) {
         operation_request *request = operation_prepare(ex);
@@ -131,20 +136,17 @@ static void on_done(exchange *ex, unsigned status, rq_bytes document) {
                         (outcome->reason == FAILED_NO_TRANSACTION || outcome->reason == FAILED_ENDED ||
                          outcome->reason == FAILED_NO_DATABASE);
         result.unknown = kind == CALL_COMMIT && status == 504;
-        if (status != 200 && outcome->reason == FAILED_DATABASE_DAMAGED && call_is_step(kind)) {
-                call_discard(ex->gw, ex->params.database, operation_transaction(ex)); /* the store may have ended it */
-                result.ended = true;
-        }
+        const bool is_broken_off = outcome->reason == FAILED_DATABASE_DAMAGED || outcome->reason == FAILED_ENDED;
+        if (call_is_step(kind) && (status == 200 ? outcome->is_cut && !result.via_log : is_broken_off))
+                roll_back(ex, &result); /* the store may still have it */
         if (status == 200 && outcome->is_cut && result.via_log) {
                 (void) snprintf(lost, sizeof lost,
                                 "committed at index %llu, but the result is lost; do not send it again",
                                 (unsigned long long) result.index);
                 set_failure(&result, 500, ERROR_RESULT_LOST, lost);
-        } else if (status == 200 && outcome->is_cut && call_is_step(kind)) {
-                call_discard(ex->gw, ex->params.database, operation_transaction(ex));
+        } else if (status == 200 && outcome->is_cut && call_is_step(kind) && !result.may_live) {
                 set_failure(&result, 413, ERROR_RESULT_TOO_LARGE,
                             "the answer is larger than 64 MiB, and the transaction was rolled back: use LIMIT");
-                result.ended = true;
         } else if (status == 200 && outcome->is_cut) {
                 set_failure(&result, 413, ERROR_RESULT_TOO_LARGE, "the answer is larger than 64 MiB: use LIMIT");
         }
@@ -268,8 +270,8 @@ static void resume_result(exchange *ex, bool is_granted, uint64_t credit) {
                 return;
         }
         char why[QUOTA_REFUSAL_BYTES];
-        call_result result = { .ended = true };
-        call_discard(ex->gw, ex->params.database, operation_transaction(ex));
+        call_result result = {0};
+        roll_back(ex, &result);
         set_failure(&result, 503, ERROR_OVERLOADED, response_budget_refusal(ex, why));
         finish(ex, &result);
 }
@@ -443,17 +445,17 @@ bool call_end(const exchange *client, const failure_answer *why) {
         const uint64_t database = ex->params.database;
         if (kind == CALL_ROLLBACK || !backend_end(ex, why))
                 return false;
-        if (call_is_step(kind))
-                call_discard(gw, database, &transaction); /* the step may not have begun, or may be over */
+        if (call_is_step(kind) && why->error == ERROR_NO_DATABASE) /* else on_done() has rolled back */
+                call_discard(gw, database, &transaction);
         return true;
 }
 
-void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
+bool call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
         exchange *ex = exchange_open_internal(gw, LINK_WAIT_MS * 1000);
         (void) idle_transactions_unwatch(gw, database, transaction);
         if (ex == NULL) { /* the store's idle timeout ends it */
                 writers_end(gw, database, transaction, WRITER_ROLLED_BACK);
-                return;
+                return false;
         }
         ex->params.database = database;
         operation_request *request = operation_prepare(ex);
@@ -461,13 +463,12 @@ void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
         request->way = WAY_QUERY;
         request->interactive = (message_interactive) { .step = STEP_ROLLBACK, .id = *transaction };
         *(caller *) exchange_own(ex) = (caller) { .kind = CALL_ROLLBACK };
+        const uint64_t id = ex->id;
         send_rollback(ex);
+        const exchange *sent = exchange_find(&gw->exchanges, id); /* it is gone if it was refused */
         ipc_link *store = ipc_connector_link(gw->store);
-        if (store != NULL) /* before a response says so: a transaction of /db/tx outlives this process */
-                ipc_link_write_out(store, 0);
-}
-
-bool call_discards_are_written(const gateway *gw) {
-        const ipc_link *store = ipc_connector_link(gw->store);
-        return store != NULL && ipc_link_queued_bytes(store) == 0;
+        if (sent == NULL || sent->state != EX_SENT || store == NULL)
+                return false;
+        ipc_link_write_out(store, 0);
+        return ipc_link_queued_bytes(store) == 0;
 }

@@ -50,6 +50,7 @@ typedef struct call_result {
         rq_bytes document;
         result_status fields;  /* the error code, with any status, and the session state */
         bool ended;            /* the transaction is over, by this call or before */
+        bool may_live;         /* it counts as ended, but its rollback may never reach the store (call_discard()) */
         bool unknown;          /* CALL_COMMIT, CALL_RESOLVE: it may or may not be committed */
         bool via_log;          /* it was proposed as a log entry */
         uint64_t index;        /* of that entry, or the last one that a read saw; 0: unknown */
@@ -76,9 +77,8 @@ bool call_end(const exchange *client, const failure_answer *why);
 /* The exchange that works for the client. NULL: there is none, or it has reached its commit. */
 exchange *call_of(const exchange *client);
 
-/* Rolls back a transaction, without waiting for the outcome. */
-void call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction);
-/* Whether the store gets all rollbacks so far, even if this process dies now. False: its socket is full. */
-bool call_discards_are_written(const gateway *gw);
+/* Rolls back a transaction, without waiting for the outcome. True: the store gets the rollback, even if this process
+ * dies now. Only then may a client of /db/tx be told so, because it can still send a commit. */
+bool call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction);
 
 #endif

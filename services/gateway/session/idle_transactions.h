@@ -6,7 +6,7 @@
 #include "request/exchange.h"
 
 typedef struct idle_transactions idle_transactions;
-typedef void idle_transaction_end(gateway *gw, uint64_t database, const rq_uuid *id);
+typedef bool idle_transaction_end(gateway *gw, uint64_t database, const rq_uuid *id);
 
 idle_transactions *idle_transactions_new(idle_transaction_end *roll_back); /* NULL: out of memory */
 idle_transactions *idle_transactions_free(idle_transactions *all);         /* accepts NULL, returns it */

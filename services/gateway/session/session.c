@@ -20,8 +20,8 @@ session_action session_fire(session *s, session_event event) {
         }
         if ((event == ON_COMMIT || event == ON_ROLLBACK) && !session_in_transaction(s))
                 session_end_deferral(s);
-        if (t.discards && !(event == ON_RESET && s->gw->stopping))
-                call_discard(s->gw, s->database, &s->transaction);
+        const bool discards = t.discards && !(event == ON_RESET && s->gw->stopping);
+        s->may_live = discards && !call_discard(s->gw, s->database, &s->transaction);
         return t.action;
 }
 

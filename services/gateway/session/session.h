@@ -15,6 +15,7 @@ typedef struct session {
         session_phase phase;     /* set it only to restore a session; afterwards session_fire() changes it */
         uint64_t database;       /* the number of its database, from its first call on, or from its baton */
         rq_uuid transaction;
+        bool may_live;           /* the last transition has ended it, but its rollback may never reach the store */
         sql_begin_mode mode;     /* of the transaction */
         rq_buf savepoints;       /* the open ones, if one of them began the transaction (savepoints.h) */
         rq_buf commit_key;       /* the idempotency key of its last COMMIT, for PHASE_IN_DOUBT */

@@ -198,17 +198,18 @@ static void complete_step(session_work *w, const call_result *done, session_even
         if (outcome == ON_NOT_FOUND && done->fields.error == ERROR_OUTCOME_UNKNOWN)
                 call_discard(s->gw, s->database, &s->transaction); /* the link broke: the store may still have it */
         const session_action action = session_fire(s, outcome);
-        if (!needs_rerun(w, done, outcome)) {
+        const bool may_live = w->protocol->is_stateless && w->kind == CALL_RUN && (done->may_live || s->may_live);
+        if (!may_live && !needs_rerun(w, done, outcome)) {
                 respond(w, action, done);
                 return;
         }
         char cause[384], text[512];
-        const bool may_live = w->protocol->is_stateless && outcome == ON_TIMEOUT && !call_discards_are_written(s->gw);
         (void) snprintf(text, sizeof text, "%s. %s", call_failure_text(done, cause, sizeof cause),
                         may_live ? "The store is too busy to take the rollback: don't commit this transaction, and "
                                    "run it again from the beginning"
                                  : "The transaction was rolled back: run it again from the beginning");
         call_result lost = *done;
+        lost.status = may_live ? 504 : done->status;
         lost.document = rq_bytes_text(text);
         lost.fields.error = lost.fields.request_error = may_live ? ERROR_OUTCOME_UNKNOWN : ERROR_NOT_COMMITTED;
         respond(w, action, &lost);

@@ -164,15 +164,26 @@ def a_gateway_that_dies_before_its_rollback_arrives(c):
     """A large statement fills the socket of the store, so the rollback behind it dies with the gateway."""
     node = ready(c)
     execute(node, "CREATE TABLE t(v)")
-    for size, code in ((10, "NOT_COMMITTED"), (4_000_000, "OUTCOME_UNKNOWN")):
+
+    def cancel():
+        running = [one["id"] for one in json.loads(send(node, "GET", "/requests").body)["requests"] if one["path"].startswith("/db/tx") and one["state"] == "running"]
+        return running and send(node, "DELETE", "/requests/%s" % running[0]).status == 200
+
+    for size, timeout, status, code in ((10, "1s", 504, "NOT_COMMITTED"), (4_000_000, "1s", 504, "OUTCOME_UNKNOWN"),
+                                        (10, "1m", 500, "CANCELED"), (4_000_000, "1m", 504, "OUTCOME_UNKNOWN")):
         name = begin(node, "INSERT INTO t VALUES('first')")
-        with frozen(node.find("rq-store")):
-            response = send(node, "POST", name + "?timeout=1s", [["INSERT INTO t VALUES(?)", "x" * size]])
+        with concurrent.futures.ThreadPoolExecutor() as pool, frozen(node.find("rq-store")):
+            sent = pool.submit(send, node, "POST", name + "?timeout=" + timeout, [["INSERT INTO t VALUES(?)", "x" * size]])
+            if timeout == "1m":
+                wait_for("the statement is cancelled", 50.0, cancel)
+            response = sent.result()
             signal_all(node.find("rq-gateway"), signal.SIGKILL)
-        expect(c, "a statement of %d bytes" % size, response, 504, code)
+        expect(c, "a statement of %d bytes with a timeout of %s" % (size, timeout), response, status, code)
         wait_for("the next gateway", 60.0, lambda: query(node, "SELECT count(*) FROM t") == [(0,)])
-        if code == "NOT_COMMITTED":
-            expect(c, "its commit", send(node, "POST", name + "/commit", ""), 404, code)
+        if code == "OUTCOME_UNKNOWN":
+            send(node, "DELETE", name)
+        else:
+            expect(c, "its commit", send(node, "POST", name + "/commit", ""), 404, "NOT_COMMITTED")
 
 
 @proxy_form.direct_only(proxy_form.CHOOSES_NODE)
