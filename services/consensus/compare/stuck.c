@@ -7,6 +7,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "consensus.pb-c.h"
+#include "context/store_stream.h"
 #include "core/obstacles.h"
 #include "log/log_fields.h"
 #include "snapshot/reseed.h"
@@ -96,6 +97,28 @@ static rq_err hold_store(struct stuck *s, ipc_link *store) {
         return send_leave_out(store, &body, packed);
 }
 
+/* Nobody asks a removed node, so its store may have applied what the members have left out since. */
+static bool was_left_out_unasked(const struct stuck *s, const left_out *one) {
+        const stream *store = driver_stream(s->node->driver);
+        if (store->applied >= one->by_index || (one->index >= store->next && one->index > s->old))
+                return false;
+        raft_index since;
+        const membership *asked = driver_membership_at(s->node->driver, one->by_index, &since);
+        return asked != NULL && membership_find(asked, s->node->raft_id) == NULL;
+}
+
+/* Returns an error in any case, since the store is to get nothing more of the log. */
+static rq_err replace_database(struct stuck *s, const left_out *one) {
+        char reason[128];
+        (void) snprintf(reason, sizeof reason,
+                        "the write at index %" PRIu64 " was left out while this node was not a member", one->index);
+        const rq_err r = reseed_store(s->node, one->by_index, reason);
+        if (r < 0)
+                return r;
+        s->own = 0;
+        return RQ_EAGAIN;
+}
+
 rq_err stuck_tell_store(struct stuck *s, ipc_link *store) {
         const left_outs *list = driver_left_out(s->node->driver);
         const raft_index appliable = raft_appliable_of(node_raft(s->node));
@@ -107,6 +130,8 @@ rq_err stuck_tell_store(struct stuck *s, ipc_link *store) {
                 raft_index until = s->told_until;
                 for (; i < list->count && body.n_indexes < TOLD_AT_A_TIME; i++)
                         if (list->v[i].by_index > until && list->v[i].by_index <= appliable) {
+                                if (was_left_out_unasked(s, &list->v[i]))
+                                        return replace_database(s, &list->v[i]);
                                 until = list->v[i].by_index;
                                 if (list->v[i].for_room)
                                         body.for_room |= UINT32_C(1) << body.n_indexes;
@@ -148,9 +173,22 @@ static void say_to(node_context *node, raft_id to, obstacle_word word, raft_inde
 
 static obstacle_word own_word(const struct stuck *s) { return s->held ? OBSTACLE_HELD : OBSTACLE_STUCK; }
 
+/* Whether the store will never try this entry, because replace_database() has asked for a later state. No member can
+ * send that state before the entry is decided. */
+static bool is_given_up(const struct stuck *s, raft_index index) {
+        const left_outs *list = driver_left_out(s->node->driver);
+        const raft_index wanted = s->node->store.last_fetch.wanted;
+        for (size_t i = 0; i < list->count && index < wanted && store_stream_misfits(s->node); i++)
+                if (list->v[i].by_index == wanted)
+                        return true;
+        return false;
+}
+
 static void reply(struct stuck *s, const peer_obstacle *asked) {
         if (s->own != 0 && s->own <= asked->index)
                 say_to(s->node, asked->from, own_word(s), s->own);
+        else if (is_given_up(s, asked->index))
+                say_to(s->node, asked->from, OBSTACLE_STUCK, asked->index);
         else if (applied_here(s->node) >= asked->index)
                 say_to(s->node, asked->from, OBSTACLE_PASSED, applied_here(s->node));
         /* Otherwise the store is still trying the entry, and the leader asks again. */

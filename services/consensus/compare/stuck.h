@@ -27,7 +27,7 @@ void stuck_on_store(struct stuck *s, raft_index index, Rq__Stuck__Why why);
 void stuck_on_obstacle(struct stuck *s, const peer_obstacle *said);
 
 /* To be called before records are sent to the store: tells it which of them it isn't to apply.
- * Errors: as ipc_link_send(). */
+ * Errors: RQ_EAGAIN (it may have applied one, and gets another node's database); those of ipc_link_send(). */
 rq_err stuck_tell_store(struct stuck *s, ipc_link *store);
 
 #endif

@@ -98,6 +98,10 @@ def one_that_only_a_node_has_that_is_gone(c):
         wait_for("what waited is done", SOON, lambda nodes=others: query(nodes[1], "SELECT v FROM t WHERE v = 3", timeout=5.0), 0.2)
         writes_go_on(c, others[1], 4)
         same_rows(c, others if removed else cluster, [1, 3, 4] if removed else [1, 2, 3, 4], "removed" if removed else "back")
+        if removed:
+            able.start()
+            wait_for("it rejoins with its data, and gets another database", SOON, lambda n=able: "while this node was not a member" in n.log(), 0.2)
+            same_rows(c, [able], [1, 3, 4], "it has rejoined")
         c.end(False)
         c.nodes.clear()
 
