@@ -47,6 +47,7 @@ class Replica:
         self.problems: list[str] = []
         self.count: Counter[str] = Counter()
         self.quit = threading.Event()
+        self.fault_lock = threading.Lock()      # held during a fault, or by whoever needs a time without one
         self.thread = threading.Thread(target=self._strike, daemon=True)
 
     def _link(self, sends: bool = True, receives: bool = True) -> None:
@@ -66,16 +67,17 @@ class Replica:
 
     def _strike(self) -> None:
         while not self.quit.wait(self.rng.uniform(8, 20)):
-            kind = self.rng.choice(FAULTS)
-            self.count[kind] += 1
-            if kind == "kill":
-                self.node.kill_tree()
-            else:
-                self._link(sends=kind == "nothing gets in", receives=kind == "nothing gets out")
-            self.quit.wait(self.rng.uniform(0.5, 8))
-            self._link()
-            if kind == "kill":
-                self.node.start()
+            with self.fault_lock:
+                kind = self.rng.choice(FAULTS)
+                self.count[kind] += 1
+                if kind == "kill":
+                    self.node.kill_tree()
+                else:
+                    self._link(sends=kind == "nothing gets in", receives=kind == "nothing gets out")
+                self.quit.wait(self.rng.uniform(0.5, 8))
+                self._link()
+                if kind == "kill":
+                    self.node.start()
 
     def stop(self) -> None:
         self.quit.set()

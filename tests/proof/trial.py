@@ -251,7 +251,14 @@ class Trial:
             raise NodeError("not recovered")
         self.quiet.append(time.monotonic())
         if not self.args.rqlited:   # Otherwise all voters soon have one lineage, and none may diverge for the rest of the trial.
-            wait_for("all copies to be verified", patience(HEALED_AFTER), lambda: all(map(differing.is_independent, self.full)), 0.1)
+            self.await_verification()
+
+    def await_verification(self):
+        """If the voters have only one lineage, they need the replica. So its faults must end, too."""
+        def is_verified():
+            return all(map(differing.is_independent, self.full))
+        with self.replica.fault_lock if self.replica and not is_verified() else contextlib.nullcontext():
+            wait_for("all copies to be verified", patience(HEALED_AFTER), is_verified, 0.1)
 
     # -- the end
 

@@ -218,6 +218,26 @@ def three_nodes_with_different_damage_all_heal(c):
     c.without_snapshots(cluster)
 
 
+def two_copies_of_one_voter_wait_for_the_replica(c):
+    cluster = c.tenants(["shop"])
+    replica = c.node("r1", *PATIENT, "-join", cluster[0].raft_address(), "-raft-non-voter")
+    victims = cluster.followers()
+    paths = [directory(node, "shop") for node in victims]
+    for node in (replica, *victims):
+        summary(node, "shop")
+    for node in (replica, *victims):
+        node.stop()
+    for node, path in zip(victims, paths, strict=True):
+        break_schema(path)
+        node.start()
+    for node in victims:
+        summary(node, "shop")
+        await_state(node, "shop", "repaired")
+    c.check(not any(repairs(node)["shop"]["last_repair"]["confirmed"] for node in victims), "one lineage has confirmed itself")
+    replica.start()
+    wait_for("both copies to be confirmed", LONG, lambda: all(repairs(node)["shop"]["last_repair"]["confirmed"] for node in victims), 0.2)
+
+
 def files_that_vanish_under_a_running_node_are_repaired(c):
     faults = {"a": lambda path: (path / "db.sqlite").unlink(), "b": shutil.rmtree}
     cluster = c.tenants(faults)
@@ -497,7 +517,7 @@ if __name__ == "__main__":
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seed", type=int, default=1)
     sys.exit(cases.main([a_repair_among_many_transfers_little, a_leader_repairs_one_database, three_nodes_with_different_damage_all_heal,
-                         files_that_vanish_under_a_running_node_are_repaired,
+                         two_copies_of_one_voter_wait_for_the_replica, files_that_vanish_under_a_running_node_are_repaired,
                          the_default_database_is_repaired_by_itself, a_single_node_keeps_its_neighbors_without_the_default_database,
                          a_damaged_source_is_passed_over, a_large_repair_outlasts_kills, a_fork_during_a_repair_holds_no_checkpoints,
                          repairs_during_forks_and_purges, a_second_divergence_stops_only_that_database, forks_of_wrong_rows_are_repaired,
