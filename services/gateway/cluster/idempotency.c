@@ -20,7 +20,8 @@ uint64_t idempotency_clock_us(const gateway *gw) { return entry_clock_us(gw) - (
 
 uint64_t idempotency_published_clock_us(const gateway *gw) {
         const uint64_t log_us = gateway_log_clock_us(gw);
-        return gw->node.feature_level >= CLOCK_LEVEL && steady_clock_is_jump(log_us, entry_clock_us(gw))
+        const bool has_log = gw->node.log_clock_start_us != 0; /* a node that joins has none at first */
+        return has_log && gw->node.feature_level >= CLOCK_LEVEL && steady_clock_is_jump(log_us, entry_clock_us(gw))
                        ? log_us - (uint64_t) gw->node.clock.lag_us
                        : idempotency_clock_us(gw);
 }

@@ -226,8 +226,15 @@ rq_err call_write(call *c, rq_bytes piece, bool is_last) {
         return r;
 }
 
+/* The log's clock can be ahead of all machines. An unready node may not have reached those entries, and a deadline
+ * by its time would have passed on the others. */
+static uint64_t clock_offset_of(const node *n) {
+        const uint64_t ready_us = n->all->ready_clock_offset_us;
+        return n->vote.is_ready || n->clock_offset_us > ready_us ? n->clock_offset_us : ready_us;
+}
+
 static uint64_t cluster_deadline_of(const call *c, const node *n) {
-        const uint64_t own_us = c->deadline_us + n->clock_offset_us + CLOCK_MARGIN_US,
+        const uint64_t own_us = c->deadline_us + clock_offset_of(n) + CLOCK_MARGIN_US,
                        clients_us = c->key_owner == KEY_OF_CLIENT ? c->client_deadline_us : 0;
         if (c->request.mode != RETRY_KEYED || !n->has_deadlines || clients_us == MALFORMED_DEADLINE)
                 return clients_us;

@@ -289,7 +289,8 @@ static bool read_identity_headers(node *n, rq_bytes lines) {
         n->users_stamp = users_stamp;
         n->drops_stamp = drops_stamp;
         const bool has_clock = query_number(header_value(lines, "x-rq-clock"), &clock_us);
-        n->clock_offset_us = clock_us - rq_clock_mono_us();
+        const uint64_t now_us = rq_clock_mono_us();
+        n->clock_offset_us = clock_us > now_us ? clock_us - now_us : 0;
         for (rq_bytes rest = header_value(lines, "x-rq-features"); has_clock && rest.size > 0;)
                 n->has_deadlines |= rq_bytes_equal(field_trim(field_take(&rest, ',')), rq_bytes_text("deadlines"));
         return true;
@@ -355,15 +356,6 @@ static void judge_refusal(node *n) {
                        reason.size > 120 ? 120 : (int) reason.size, reason.data);
 }
 
-/* The log's clock can be ahead of all machines. An unready node may not have reached those entries, and a deadline
- * by its time would have passed on the others. */
-static void reconcile_clock(node *n) {
-        if (n->has_deadlines && n->vote.is_ready)
-                n->all->ready_clock_offset_us = n->clock_offset_us;
-        else if (n->clock_offset_us < n->all->ready_clock_offset_us)
-                n->clock_offset_us = n->all->ready_clock_offset_us;
-}
-
 static void on_readiness(node *n) {
         const rq_bytes lines = rq_buf_bytes(&n->probe.lines), reason = reason_of(&n->probe);
         const unsigned status = n->probe.status;
@@ -379,7 +371,8 @@ static void on_readiness(node *n) {
                 n->has_vote = true;
                 read_site_headers(n, lines);
                 if (verify(n)) {
-                        reconcile_clock(n);
+                        if (n->has_deadlines && n->vote.is_ready)
+                                n->all->ready_clock_offset_us = n->clock_offset_us;
                         report_readiness(n, rq_bytes_equal(header_value(lines, "x-rq-node"),
                                                            header_value(lines, "x-rq-leader")));
                 }

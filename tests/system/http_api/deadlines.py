@@ -327,6 +327,22 @@ def fences_belong_to_their_user(c):
     c.check(b"[[2]]" in send(node, "/db/query", ["SELECT count(*) FROM t"], **ida).body, "each write is done once")
 
 
+def the_clock_of_a_node_that_joins(c):
+    """A proxy may take a deadline from it, and retry on another node."""
+    first = c.started(1)[0]
+    execute(first, "CREATE TABLE t(v)")
+    begin, seen = clock(first), []
+
+    def is_ready(node):
+        probe = ask(node, "GET", "/readyz?timeout=1ms")
+        seen.extend(map(int, probe.all("X-Rq-Clock")))
+        return probe.status == 200
+    for name in ("r1", "r2", "r3"):
+        joining = c.node(name, "-join", first.raft_address(), "-raft-non-voter")
+        wait_for("%s is ready" % name, LONG, lambda node=joining: is_ready(node), 0)
+    c.check(min(seen) > begin - 5_000_000, "cluster time was %d, and a node said %d" % (begin, min(seen)))
+
+
 def headers(c):
     node = c.node("a b%", start=False)
     node.start()
@@ -361,5 +377,6 @@ def headers(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main((a_pause_longer_than_key_timeout, waking_after_the_deadline, waking_after_the_fence, no_write_overtakes_a_failed_one, a_conflict_stays_a_conflict,
-                         a_commit_at_another_node, a_transaction_outlives_the_key_of_its_commit, a_new_leader, clock_steps, fences_belong_to_their_user, headers),
+                         a_commit_at_another_node, a_transaction_outlives_the_key_of_its_commit, a_new_leader, clock_steps, fences_belong_to_their_user,
+                         the_clock_of_a_node_that_joins, headers),
                         cases.Case, cases.arguments(__doc__).parse_args()))
