@@ -9,6 +9,8 @@ from history import ACKED, CHANGES, CURRENT, LOAD, PAST
 PROXY = "proxy"     # the `node` of an operation that went through it
 # Errors that the workloads cause themselves.
 INTENDED = ("CHECK constraint failed", "NOT NULL constraint failed")
+# Why the proxy closes a WebSocket when a client uses a stream after one of its requests has failed as a whole.
+STREAM_ENDED = "the only stream has ended"
 
 
 def outages(faults, history, heard=()):
@@ -34,7 +36,7 @@ def has_failed(op):
         return False
     if op.kind == PAST and op.text.startswith("503") and "is damaged on this node" in op.text:     # Only the damaged node may have had it.
         return False
-    return bool(op.text) and not any(text in op.text for text in INTENDED)
+    return STREAM_ENDED in op.text or bool(op.text) and not any(text in op.text for text in INTENDED)
 
 
 def check_availability(history, faulty, tolerated, away=()):
@@ -42,7 +44,8 @@ def check_availability(history, faulty, tolerated, away=()):
     Returns the problems, and how many requests were judged while a node was faulty."""
     problems, judged = [], 0
     for op in history:
-        if op.node != PROXY or op.kind == LOAD or op.begins:     # The proxy retries no load, and no interactive transaction.
+        # The proxy retries no load and no interactive transaction, but a lost transaction keeps its stream.
+        if op.node != PROXY or op.kind == LOAD or (op.begins and STREAM_ENDED not in op.text):
             continue
         nodes = {node for node, begin, end in faulty if begin < op.end and op.begin < end}
         if len(nodes) > tolerated or any(begin < op.end and op.begin < end for begin, end in away):

@@ -5,6 +5,7 @@ import itertools
 import socket
 
 import load
+from check_availability import STREAM_ENDED
 from cluster_nodes import wait_for
 from connection import CLIENT_TIMEOUT, Connections, NoResult
 from history import ACKED, APPEND, FAILED, LIST, TRANSFER, UNKNOWN
@@ -70,12 +71,13 @@ def api_error(error):
 
 
 class SocketConnections(Connections):
-    """Runs Hrana's pipelines as streams of a WebSocket, which only the proxy's end may close. A baton is a stream's id."""
+    """Runs Hrana's pipelines as streams of a WebSocket. A baton is a stream's id."""
 
     def __init__(self, surprises, token, proxy, base):
         super().__init__(True, surprises, token)
         self.proxy, self.base = proxy, base
         self.sockets, self.lives, self.stream_ids = {}, {}, itertools.count(1)
+        self.has_lost_stream = False    # The worker reports this to check_availability.
 
     def _encrypted(self, plain):
         return self.proxy.tls.wrap_socket(plain, server_hostname=self.proxy.host) if self.proxy.tls else plain
@@ -96,7 +98,9 @@ class SocketConnections(Connections):
             responses = self.sockets[query].ask(*({**request, "stream_id": stream} for request in opening + requests))[len(opening):]
         except (OSError, ValueError) as e:
             self.sockets.pop(query, None)
-            if not self.proxy.has_ended(self.lives[query]):
+            if STREAM_ENDED in repr(e):
+                self.has_lost_stream = True
+            elif not self.proxy.has_ended(self.lives[query]):
                 self.surprises["a WebSocket has ended: %r" % e] += 1
             raise NoResult(UNKNOWN, repr(e)) from None
         return {"baton": None if requests[-1]["type"] == "close_stream" else stream,
@@ -132,6 +136,9 @@ class ProxiedWorker(load.Worker):
     def record(self, op, node, run):
         """After a retry, raft_index is the retry's. It is good for as_of, but the checkers would take it for the write's own."""
         super().record(op, node, run)
+        if isinstance(self.connections, SocketConnections) and self.connections.has_lost_stream:
+            self.connections.has_lost_stream = False
+            op.text += "; " + STREAM_ENDED
         if op.kind == APPEND:
             self.placed[-1:] = map(copy.copy, self.placed[-1:])
             op.index = None

@@ -11,7 +11,7 @@ import unittest
 
 sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../system"))
 from check_alarms import DAMAGED, DIVERGED, Cause, check_alarms
-from check_availability import PROXY, check_availability, outages
+from check_availability import PROXY, STREAM_ENDED, check_availability, outages
 from check_backups import Restore, check_backups, check_restores
 from check_bank import check_bank
 from check_forks import SUMMARY, Fork, check_forks
@@ -471,6 +471,11 @@ class AvailabilityTest(unittest.TestCase):
     def test_only_autocommit(self):
         self.assertFalse(self.problems([], kind=TRANSACTION, begins="BEGIN"))
         self.assertTrue(self.problems([], kind=TRANSACTION))
+
+    def test_a_stream_ends_only_with_two_faulty_nodes(self):
+        ended = {"kind": TRANSACTION, "begins": "BEGIN", "text": "CHECK constraint failed; " + STREAM_ENDED}
+        self.assertTrue(self.problems([(["n1"], 9, 12)], **ended))
+        self.assertFalse(self.problems([(["n1", "n2"], 9, 12)], **ended))
 
     def test_intended_errors(self):
         self.assertFalse(self.problems([], text="200 CHECK constraint failed: bal >= 0"))
