@@ -15,6 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from replication import bad_writes
 import cases
 from cluster_nodes import ask, execute, led, processes, query, signal_all, state_of, wait_for
+from replication.recovery_sources import NO_CHECKPOINTS, power_cut
 from rqnode import HttpTimeout
 
 SOON = 60.0     # seconds, on a busy machine
@@ -104,6 +105,24 @@ def one_that_only_a_node_has_that_is_gone(c):
             same_rows(c, [able], [1, 3, 4], "it has rejoined")
         c.end(False)
         c.nodes.clear()
+
+
+def one_from_before_the_only_node_joined(c):
+    """That node never had the write, so it keeps its database when a power cut makes it meet the write again."""
+    flags = (*fragile(c), *NO_CHECKPOINTS)
+    old = c.started(1, flags)[0]
+    execute(old, "CREATE TABLE t(v)", "INSERT INTO t VALUES(1)")
+    answer = ask(old, "POST", "/db/execute?timeout=30s", ["INSERT INTO t VALUES(fragile(13))"], timeout=40.0)
+    c.check("left out" in answer.body.decode(), f"the client is told: {answer.status} {answer.body}")
+    new = c.node("n2", *flags, "-join", f"127.0.0.1:{old.raft_port}")
+    new.wait_ready(SOON)
+    writes_go_on(c, new, 2)
+    wait_for("the removal", SOON, lambda: ask(new, "DELETE", "/remove", {"id": old.node_id}, timeout=40.0).status == 200, 0.2)
+    old.stop()
+    writes_go_on(c, new, 3)
+    power_cut(new)
+    new.start()
+    same_rows(c, [new], [1, 2, 3], "after the power cut")
 
 
 def one_that_only_a_node_has_that_is_being_removed(c):
@@ -263,7 +282,8 @@ def a_read_that_crashes_the_store(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main((one_that_crashes_every_store, one_that_crashes_one_store, one_that_only_a_node_has_that_is_gone,
-                         one_that_only_a_node_has_that_is_being_removed, one_that_a_connected_node_does_not_get_to, one_that_comes_while_a_node_is_down,
+                         one_from_before_the_only_node_joined, one_that_only_a_node_has_that_is_being_removed,
+                         one_that_a_connected_node_does_not_get_to, one_that_comes_while_a_node_is_down,
                          one_that_offline_replicas_may_have, one_that_says_the_file_is_damaged, one_that_never_ends, loads_that_never_end, a_file_that_no_node_can_verify,
                          one_of_large_values_that_never_ends, a_read_that_crashes_the_store), cases.Case, cases.arguments(__doc__).parse_args(),
                         lambda test: None if bad_writes.has_compiler() else "needs a C compiler"))
