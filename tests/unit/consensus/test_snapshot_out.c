@@ -185,6 +185,22 @@ static void an_image_from_before_the_start_has_the_members_of_its_index(void **s
         check_offer(s, first + 1, first, "first:4002");
 }
 
+/* The later change comes with the log, and another leader may still replace it. */
+static void an_image_lacks_a_later_change_of_members(void **state) {
+        sender *s = *state;
+        const raft_index first = move_first_member(s, "first:4002");
+        const membership later = members_upto(NODES);
+        raft_index latest = 0;
+        cut_all(s->cluster, true);
+        assert_int_equal(driver_configure(s->c.driver, &later), RQ_OK);
+        settle(s->cluster);
+        assert_non_null(driver_membership(s->c.driver, &latest));
+        assert_true(latest > first + 1);
+        follower_asks(s);
+        store_has_image_at(s, first + 1);
+        check_offer(s, first + 1, first, "first:4002");
+}
+
 static void the_members_of_the_start_are_not_taken_for_later_images(void **state) {
         sender *s = *state;
         start_with_store_at(s, move_first_member(s, "first:4002"));
@@ -322,6 +338,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(an_image_from_before_the_start_has_the_members_of_its_index, set_up,
                                                 tear_down),
+                cmocka_unit_test_setup_teardown(an_image_lacks_a_later_change_of_members, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(the_members_of_the_start_are_not_taken_for_later_images, set_up,
                                                 tear_down),
                 cmocka_unit_test_setup_teardown(a_database_that_differs_or_is_damaged_is_not_sent, set_up, tear_down),
