@@ -474,21 +474,21 @@ static void test_no_damaged_or_foreign_record_is_taken(void **state) {
 /* Otherwise the member would acknowledge an index that no entry has. */
 static void test_no_append_begins_inside_a_jump(void **state) {
         cluster *c = *state;
-        const int leader = elect(c), member = (leader + 1) % 3;
+        const int leader = elect(c), follower = (leader + 1) % 3;
         driver *d = c->nodes[leader].d;
         for (uint64_t i = 1; i <= 3; i++)
                 assert_int_equal(propose(c, leader, i, "a write"), RQ_OK);
         elapse(c, 2 * HEARTBEAT_US);
         const raft_index before = raft_commit_of(driver_raft(d)) - 3;
-        const record_header jump = { .kind = RECORD_CATALOG, .feature_level = 1, .index = before + 3, .skipped = 2 };
+        record_header jump = { .kind = RECORD_CATALOG, .feature_level = 1, .index = before + 3, .skipped = 2 };
         uint8_t record[RECORD_HEADER_BYTES];
         record_header_encode(record, &jump, (rq_bytes) {0});
 
-        driver_append a = { .message = { .to = c->nodes[member].id, .append.previous_index = before } };
+        driver_append a = { .message = { .to = c->nodes[follower].id, .append.previous_index = before } };
         assert_false(driver_append_is_void(d, &a, record));
         a.message.append.previous_index = before + 1;
         assert_true(driver_append_is_void(d, &a, record));
-        assert_true(driver_next_append(d, c->nodes[member].id, &a));
+        assert_true(driver_next_append(d, c->nodes[follower].id, &a));
         assert_int_equal(a.message.append.previous_index, before);
 }
 
