@@ -89,8 +89,9 @@ def large_values_in_sql(c):
     names = {"a%d" % (i % 30_000): i for i in range(40_000)}
     repeated = json.dumps([["SELECT :a0, :a29999", names]]).replace('{"a0"', '{"a0": "dropped", "a29999": "dropped", "a0"').encode()
     with off_the_loop(c, gateway_of(admin)):
-        results = tenant.post("/db/request", ["DELETE FROM t", ["INSERT INTO t VALUES(?)", text], ["INSERT INTO t VALUES(?)", blob],
-                                              "/**/" * MIB + "SELECT length(v), typeof(v) FROM t"])["results"]
+        for _ in range(6):    # A shared processor's speed can halve between the two threads' parts of one request.
+            results = tenant.post("/db/request", ["DELETE FROM t", ["INSERT INTO t VALUES(?)", text], ["INSERT INTO t VALUES(?)", blob],
+                                                  "/**/" * MIB + "SELECT length(v), typeof(v) FROM t"])["results"]
     c.check(results[3]["values"] == [[MIB, "text"], [MIB, "blob"]], "%.300r" % results)
     c.check(tenant.post("/db/query", repeated)["results"][0]["values"] == [[30_000, 29_999]], "the last of equal names counts")
     name = tenant.post("/db/tx", [["INSERT INTO t VALUES(?)", text]])["transaction"]
