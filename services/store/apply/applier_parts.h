@@ -26,6 +26,7 @@ struct applier {
         obstacle obstacle;
         uint64_t unexplained_index; /* an entry that failed as if the machine was broken (sql_outcome.h); 0: none did */
         size_t alone_count;         /* so many entries get a transaction each: one of them has met a damaged page */
+        uint64_t warned_drop_index; /* the last entry that got a warning for its DROP TABLE; an entry may run twice */
         uint64_t full_index;        /* the next entry, if the last try of it met a full disk; else 0 */
         struct {
                 uint64_t index;     /* the next entry, which needs more disk than there is; 0: it doesn't */
