@@ -67,13 +67,15 @@ def fill(node, mebibytes, tag="fill"):
 
 
 def leave_behind(c, nodes, index, mebibytes=6):
-    """Until the leader's log doesn't have what follows index any more."""
+    """Until none of the nodes has the entry after index, so that any of them would have to send a snapshot. Returns the leader."""
+    def is_dropped():
+        return all(first_index(node) > index + 1 for node in nodes)
     for _ in range(10):
         leader = leader_of(nodes)
         fill(leader, mebibytes / 4)
-        if first_index(leader) > index + 1:
+        if is_dropped():
             return leader
-    wait_for("the leader to drop entry %d" % (index + 1), LONG, lambda: first_index(leader) > index + 1)    # its checkpoint may be slow
+    wait_for("all nodes to drop entry %d" % (index + 1), LONG, is_dropped)    # a checkpoint may be slow
     return leader
 
 
