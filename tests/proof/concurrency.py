@@ -21,8 +21,12 @@ THINK_SECONDS = {0.03: 940, 0.15: 55, 2.0: 5}   # upper bounds, with their weigh
 SWITCH_SECONDS = 6.0
 MODE_CHANGES = [("PUT", "/db/concurrent", None), ("DELETE", "/db/concurrent", None), ("PUT", "/db/concurrent", None),
                 ("PUT", "/db/transactions", {"transactions": "immediate"})]
-# A rival, and how it begins. Each starts after a concurrent transaction has its id, and tries to commit first.
-RIVALS = {"concurrent transaction": transactor.CONCURRENT, "lock holder": transactor.EXCLUSIVE, "plain insert": ""}
+# In a race, a rival starts after a concurrent transaction has its id, and tries to commit first.
+# What a failure means: how the rival begins, and whether the first transaction commits.
+RACES = {"overtaken by a concurrent transaction": (transactor.CONCURRENT, True),
+         "overtaken by a lock holder": (transactor.EXCLUSIVE, True),
+         "overtaken by a plain insert": ("", True),
+         "aborted by an earlier rollback": (transactor.CONCURRENT, False)}
 HEAD_START_SECONDS, ROUNDS, ROUNDS_SECONDS = 0.05, 3, 30
 
 
@@ -54,15 +58,15 @@ class LeaderClient(load.Worker):
             self.seeks_leader = not self.is_at_leader()
         return super().step()
 
-    def order(self, begins: str, think: Callable[[], None] = lambda: None) -> Op:
-        """One order with one line, which it tries to commit."""
+    def order(self, begins: str, think: Callable[[], None] = lambda: None, keeps: bool = True) -> Op:
+        """One order with one line. keeps: it tries to commit."""
         op = self.make("orders", ORDER)
         op.expected = 1
-        return self.record(op, self.node, lambda op, node: self.place_order(op, node, begins, think, keeps=True, is_unique=True))
+        return self.record(op, self.node, lambda op, node: self.place_order(op, node, begins, think, keeps=keeps, is_unique=True))
 
 
-def race(first: LeaderClient, rival: LeaderClient, begins: str) -> str:
-    """Returns what went wrong, or an empty string if both have committed."""
+def race(first: LeaderClient, rival: LeaderClient, begins: str, keeps: bool) -> str:
+    """Returns what went wrong, or an empty string if the rival has committed, and with `keeps` the first one too."""
     wait_for("the leader", 30, first.is_at_leader, 0.02)
     rival.node = first.node
     thread = threading.Thread(target=rival.order, args=(begins,))
@@ -70,14 +74,14 @@ def race(first: LeaderClient, rival: LeaderClient, begins: str) -> str:
     def let_rival_try() -> None:
         thread.start()
         time.sleep(HEAD_START_SECONDS)
-    op = first.order(transactor.CONCURRENT, let_rival_try)
+    op = first.order(transactor.CONCURRENT, let_rival_try, keeps)
     if thread.ident is None:
         return op.text
     thread.join()
-    ops = [op, rival.history[-1]]
-    if any(one.outcome != ACKED for one in ops):
-        return "; ".join("%r %s" % (one, one.text) for one in ops)
-    return "they did not overlap" if begins == transactor.CONCURRENT and not overlapping(ops) else ""
+    other = rival.history[-1]
+    if other.outcome != ACKED or (op.outcome == ACKED) != keeps:
+        return "; ".join("%r %s" % (one, one.text) for one in (op, other))
+    return "they did not overlap" if begins == transactor.CONCURRENT and other.open[0] >= op.open[1] else ""
 
 
 class Concurrency:
@@ -116,19 +120,19 @@ class Concurrency:
             self.problems.append("untested: %s" % e)
 
     def check_queue(self) -> None:
-        """After the faults and the clients have stopped, no rival may cause a conflict. A busy machine may, so each gets many tries."""
+        """After the faults and the clients have stopped, no race may end in a conflict. A busy machine may, so each gets many tries."""
         first, rival, *_ = (worker for worker in self.tenants[-1].workers if isinstance(worker, LeaderClient))
-        for name, begins in RIVALS.items():
+        for failure, (begins, keeps) in RACES.items():
             results: list[str] = []
 
             def has_passed() -> bool:
-                results.append(race(first, rival, begins))
+                results.append(race(first, rival, begins, keeps))
                 return results[-ROUNDS:] == [""] * ROUNDS
             try:
                 wait_for("%d races in a row" % ROUNDS, ROUNDS_SECONDS, has_passed, 0.001)
             except NodeError as e:
                 failed = list(filter(None, results))
-                self.problems.append("overtaken by a %s: in %d of %d races: %s" % (name, len(failed), len(results), failed[-1] if failed else e))
+                self.problems.append("%s: in %d of %d races: %s" % (failure, len(failed), len(results), failed[-1] if failed else e))
 
     def summary(self, faults: list[Fault]) -> str:
         ops = [op for tenant in self.tenants for op in tenant.history() if op.kind == ORDER]
