@@ -22,10 +22,16 @@ from published import default_elle
 SEEDS = (1, 2, 3)
 
 
+class NoFaults(Exception):
+    """This machine can't make a trial's faults. The message has the trial's reasons."""
+
+
 def failures(tree, options, seconds, seed):
     """{checker: the kind of its first problem}"""
     with tempfile.TemporaryDirectory(prefix="rq-mutant-") as folder:
         output = run([HERE.parent / "prove", "--rqd", tree / "build/bin/rqd", "--seconds", str(seconds), "--seed", str(seed), "--dir", folder, "--out", folder, *options], tree).stdout
+    if "SKIP faults: none" in output:
+        raise NoFaults("; ".join(re.findall(r"^SKIP (?!Elle|porcupine|faults:)(.*)", output, re.M)))
     found = re.findall(r"^FAIL (\w+): (?:\d+ problems, first: )?([a-z ]*)", output, re.M)
     first = re.findall(r"^FAIL (.{,100})", output, re.M)[:1]
     return {checker: kind for checker, kind in [*found, *(("anything", text) for text in first)] if kind != "undecided"}
@@ -38,7 +44,10 @@ def hunt(tree, patch, args):
     wanted, found = [name for name in named.split(", ") if published.get(name, True)], {}
     options = shlex.split(options) + [word for name in wanted for word in published.get(name, ())]
     for seed in SEEDS:
-        found = failures(tree, options, args.seconds, seed) | found
+        try:
+            found = failures(tree, options, args.seconds, seed) | found
+        except NoFaults as reasons:
+            return False, "NOT TRIED, since this machine can't make its faults: %s" % reasons
         if set(wanted) <= found.keys():
             break
     words = ["MISSED BY " + name if name not in found else name if found[name] == "refuted" else "%s (%s)" % (name, found[name]) for name in wanted]
