@@ -243,6 +243,8 @@ def changes_of_rows(c):
     view.type(0, 1, "mine")
     execute(node, "UPDATE t SET name = 'THEIRS' WHERE id = 1")
     view.commit()
+    b.one("dialog", "Conflict")
+    c.check("committed" not in b.text(".message"), "the previous commit's outcome is no longer shown: %s" % b.text(".message"))
     b.press("dialog button", "Overwrite with mine")
     b.one(".message", "1 change committed")
     c.check(query(node, "SELECT name FROM t WHERE id = 1") == [("mine",)], "who wants it writes over it")

@@ -235,6 +235,7 @@ class DataPage {
     this.pending.hidden = size === 0;
     this.gathered.textContent = `${counted(size, "change")} ${isSending ? "being committed …" : sent ? "sent, outcome unknown" : "not committed"}`;
     this.commitButton.disabled = this.discardButton.disabled = isSending;
+    if (isSending) this.say(""); // the last commit's outcome would be read as this one's
     if (sheet && sheet.added !== added) this.draw();
     else this.grid?.draw(true);
     if (this.panel.isOpen && !this.panel.element.contains(document.activeElement)) this.look(false);

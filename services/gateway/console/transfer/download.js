@@ -17,8 +17,7 @@ export class Download {
   async start(path, stem, ending, size = 0) {
     const stop = new AbortController();
     this.button.disabled = true;
-    this.progress.begin(() => stop.abort());
-    this.progress.wait("Preparing the backup …");
+    this.progress.begin("Preparing the backup …", () => stop.abort());
     try {
       const all = await size;
       const answer = await request(path, { signal: stop.signal });

@@ -115,7 +115,7 @@ export class Load {
       if (!isError) readCatalog().catch(() => {});
     };
     this.button.disabled = true;
-    this.progress.begin(() => sending.abort());
+    this.progress.begin("Uploading …", () => sending.abort());
     sending.send(file);
   }
 

@@ -13,8 +13,9 @@ export class Progress {
     this.since = 0;
   }
 
-  /** @param {() => void} onstop */
-  begin(onstop) {
+  /** @param {string} text replaces the last transfer's outcome @param {() => void} onstop */
+  begin(text, onstop) {
+    this.wait(text);
     this.onstop = onstop;
     this.since = performance.now();
     this.element.hidden = this.stop.hidden = false;
