@@ -7,7 +7,7 @@ import random
 import sqlite3
 import struct
 
-from cluster_nodes import execute, query
+from cluster_nodes import ask, document, execute, query
 from web_console.console_page import console_below, console_of
 from web_console.console_rows import PAGES, Rows
 from selenium.webdriver.common.keys import Keys
@@ -91,12 +91,17 @@ def tables_made_for_a_load(c):
     path = os.path.join(node.work_dir, "keys.db")
     with contextlib.closing(sqlite3.connect(path)) as db:
         db.executescript("CREATE TABLE parent(id INTEGER PRIMARY KEY); CREATE TABLE child(parent REFERENCES parent)")
-    b.nth("#load-file").send_keys(path)
-    b.one(".choice", "keys.db")
-    b.press(".choice button", "Load")
-    b.one("dialog", "-wal file")
-    b.press("dialog button", "Replace")
-    b.one(".progress", "does not enforce them")
+    for is_enforced in (True, False):
+        document(ask(node, "PUT" if is_enforced else "DELETE", "/db/foreign-keys"))
+        b.js("document.querySelector('#load-file').value = ''")    # as a click does, so that the same file can be chosen again
+        b.nth("#load-file").send_keys(path)
+        b.wait("the last load's outcome is gone", lambda: not b.nth(".progress").is_displayed())
+        b.one(".choice", "keys.db")
+        b.press(".choice button", "Load")
+        b.one("dialog", "-wal file")
+        b.press("dialog button", "Replace")
+        said = b.one(".progress", "Loaded").text
+        c.check(("does not enforce them" in said) != is_enforced, "foreign keys enforced: %s; the console says: %s" % (is_enforced, said))
 
 
 def exact_values(c):
