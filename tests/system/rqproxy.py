@@ -63,15 +63,16 @@ class Proxy(Node):
         ids = [node.get("id") for node in status["nodes"] if node["url"] == status["current"]]
         return next((node for node in nodes if node.node_id in ids), None)
 
+    def request_counts(self):
+        """{member id: the requests that the proxy has sent to it}"""
+        return {node.get("id"): node["requests"] for node in self.status()["nodes"]}
+
     def at_one_node(self, nodes, prepare):
         """Calls prepare() until all its requests have gone to the same node. Returns that node and the result.
 
         current() cannot tell where a transaction is, because the proxy moves whenever it finds another leader."""
-        def counts():
-            return {node.get("id"): node["requests"] for node in self.status()["nodes"]}
-
         def attempt():
-            before, result, after = counts(), prepare(), counts()
+            before, result, after = self.request_counts(), prepare(), self.request_counts()
             used = [node for node in nodes if after[node.node_id] != before[node.node_id]]
             return (used[0], result) if len(used) == 1 else None
         return wait_for("requests that all go to one node", 180, attempt)

@@ -20,12 +20,20 @@ import org.junit.jupiter.api.function.Executable;
 
 /** Three nodes behind rq-proxy. */
 class FailoverTest extends ItemsFixture {
+    /** That node need not be the leader: just after an election, the proxy may have chosen a follower. */
+    private void killTheNodeThatHoldsTheState() throws Exception {
+        Database.request("count requests");
+        names(db);
+        Database.request("kill the node that got more");
+    }
+
     @Test
-    void transactionOfADeadLeaderIsRetryable() throws Exception {
+    void transactionOfADeadNodeIsRetryable() throws Exception {
         db.setAutoCommit(false);
         for (Executable next : List.<Executable>of(db::commit, () -> add(db, "ink"))) {
             add(db, "pen");
-            Database.request("kill the leader");
+            killTheNodeThatHoldsTheState();
+            Database.request("start it");
             assertRetryable(next);
             db.rollback();
         }
@@ -37,7 +45,7 @@ class FailoverTest extends ItemsFixture {
     @Test
     void connectionWhoseTemporaryTablesAreOnADeadNodeCloses() throws Exception {
         run(db, "CREATE TEMP TABLE cart(name)");
-        Database.request("kill the leader, and leave it down");
+        killTheNodeThatHoldsTheState();
         try {
             assertFails("08006", () -> names(db));
             assertTrue(db.isClosed());

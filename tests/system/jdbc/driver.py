@@ -58,17 +58,21 @@ def idle_time_and_restarts(c):
 def leaders_killed_behind_the_proxy(c):
     cluster = c.started(3)
     proxy = rqproxy.started(c, cluster.nodes)
-    dead = []
+    dead, before = [], {}
 
-    def kill():
-        dead.append(led(cluster.nodes))
+    def kill_the_used_node():
+        after = proxy.request_counts()
+        used = [node for node in cluster if after[node.node_id] != before[node.node_id]]
+        c.need(len(used) == 1, "a connection with state uses one node: %s, then %s" % (before, after))
+        dead.extend(used)
         dead[-1].kill_tree()
 
     def start():
         dead.pop().start()
         cluster.wait_ready()
     junit(c, "FailoverTest", cluster[0], url=guide_form.url(proxy), actions={
-        "kill the leader, and leave it down": kill, "start it": start, "kill the leader": lambda: (kill(), start()), "restart the proxy": lambda: restart(proxy)})
+        "count requests": lambda: before.update(proxy.request_counts()), "kill the node that got more": kill_the_used_node, "start it": start,
+        "kill the leader": lambda: (restart(led(cluster.nodes)), cluster.wait_ready()), "restart the proxy": lambda: restart(proxy)})
 
 
 def credentials_and_tls(c):
