@@ -26,7 +26,7 @@ export class Running {
     this.shown = new Map();
   }
 
-  /** What was said before the page was left is old. */
+  /** Hides the outcome of the last attempt to stop a request. */
   quiet() {
     this.message.hidden = true;
   }
@@ -72,6 +72,7 @@ export class Running {
 
   /** @param {string} id */
   async end(id) {
+    this.quiet();
     let text = "Stopped. The client received an error.";
     try {
       await request(`/requests/${id}`, { method: "DELETE" });
