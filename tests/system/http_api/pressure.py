@@ -265,15 +265,16 @@ def check_idle_connections(b, count):
         cpu = b.cpu("rq-gateway") - cpu
         return cpu <= 0.05, "%.0f ms in 1 s" % (cpu * 1e3)
     b.check("idle connections cost no CPU", *repeated(idle))
+    # The first reuse of the freed heap leaves 1 to 2.5 MiB of holes. A leak would also grow in the round after it.
+    for name, allowed in (("the same again reuses the memory", 4 * MIB), ("a third round takes no more memory", MIB)):
+        for sock in socks:
+            sock.close()
+        time.sleep(0.5)
+        socks, good, _ = many(b.port, count, b"GET /readyz HTTP/1.1\r\nHost: h\r\n\r\n", 4 * PATIENCE)
+        before, after = after, b.pss("rq-gateway")
+        b.check(name, good == count and after < before + allowed, "%s, then %s" % (mib(before), mib(after)))
     for sock in socks:
         sock.close()
-    time.sleep(0.5)
-    between = b.pss("rq-gateway")
-    socks, good, _ = many(b.port, count, b"GET /readyz HTTP/1.1\r\nHost: h\r\n\r\n", 4 * PATIENCE)
-    again = b.pss("rq-gateway")
-    for sock in socks:
-        sock.close()
-    b.check("the same again takes no more memory", good == count and again < after + 2 * MIB, "%s between, %s again" % (mib(between), mib(again)))
 
 
 def check_busy_connections(b):
