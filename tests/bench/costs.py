@@ -124,6 +124,10 @@ def key_costs(rqd: str) -> dict[str, tuple[float, float]]:
                 send(client, request, last, keyed)
                 spent += since_last()
             return spent / KEYED_TIMES
+
+        def least_cost(request: str, keyed: bool) -> float:
+            """Once a minute, the gateway's charts add up to a tenth to one count of reads. Writes change the table, so they are counted once."""
+            return min(cost(request, keyed) for _ in range(1 if "INSERT" in request else 2))
         try:
             node.start()
             client = node.client(60.0)
@@ -133,7 +137,7 @@ def key_costs(rqd: str) -> dict[str, tuple[float, float]]:
                 send(client, request, 20, True)
             client.request("POST", "/snapshot")
             since_last()
-            return {request: (cost(request, False), cost(request, True)) for request in KEYED}
+            return {request: (least_cost(request, False), least_cost(request, True)) for request in KEYED}
         finally:
             node.remove()
 
