@@ -253,8 +253,12 @@ void effects_follow(effects *e, const crossing *later, bool is_of_undo) {
         rq_assert(e->current == &e->lasting);
         if (!effects_is_watched(e, c->from.identity) && !effects_is_watched(e, c->to.identity) &&
             effects_get(e, from != 0 ? HOLDER : GRAVE, from ?: rq_hash_mix(0, later->name), 0) == 0) {
-                if (changes_watched_link(e, c))
-                        effects_add_links(e, later, trace(e, later, HOLDER, GRAVE, true), NULL);
+                if (!changes_watched_link(e, c))
+                        return;
+                const uint64_t row = trace(e, later, HOLDER, GRAVE, true);
+                effects_add_links(e, later, row, NULL);
+                if (to != 0) /* it is followed from now on, since it may get another key before its next such change */
+                        effects_set(e, HOLDER, to, 0, row);
                 return;
         }
         if (c->layout->converts && to != from && c->to.has_key) /* a row can't come where another one still is */

@@ -54,6 +54,19 @@ static const scenario scenarios[] = {
                 SHOP "; INSERT INTO bill VALUES(3, 7, 'early')", "INSERT INTO customer VALUES(7, 'eva')",
                 "UPDATE bill SET customer = 1 WHERE id = 3", "UPDATE bill SET customer = 7 WHERE id = 3", "UNDO 1",
                 "LEFT would lose their parent", "UNDO 2 3", "UNDO 1", "LEFT", "SELECT count(*) FROM customer => 2" } },
+        { "a child has come, got another key, and left", {
+                SHOP, "INSERT INTO customer VALUES(7, 'eva')", "UPDATE bill SET customer = 7 WHERE id = 1",
+                "UPDATE bill SET id = 9 WHERE id = 1", "UNDO 1", "LEFT would lose their parent",
+                "UPDATE bill SET customer = 2 WHERE id = 9", "UNDO 1", "LEFT", "SELECT count(*) FROM customer => 2" } },
+        { "an orphan has taken the former key of a child that came, and has left", {
+                SHOP "; INSERT INTO bill VALUES(3, 7, 'early')", "INSERT INTO customer VALUES(7, 'eva')",
+                "UPDATE bill SET customer = 7 WHERE id = 1", "UPDATE bill SET id = 9 WHERE id = 1",
+                "UPDATE bill SET id = 1 WHERE id = 3", "UPDATE bill SET customer = 2 WHERE id = 1", "UNDO 1",
+                "LEFT would lose their parent", "SELECT count(*) FROM customer => 3" } },
+        { "a parent has given up its unique value, got another key, and taken the value again", {
+                "CREATE TABLE p(id INTEGER PRIMARY KEY, u UNIQUE); CREATE TABLE c(u REFERENCES p(u)); "
+                "INSERT INTO p VALUES(1, 'a'); INSERT INTO c VALUES('a')", "DELETE FROM c", "UPDATE p SET u = 'b'",
+                "UPDATE p SET id = 2", "UPDATE p SET u = 'a'", "UNDO 1", "LEFT", "SELECT * FROM c => a" } },
         { "children are restored before their parents in a rebuilt table", {
                 SHOP, "DELETE FROM bill; DELETE FROM customer",
                 REBUILD("customer", "id INTEGER PRIMARY KEY, name", "*"), "UNDO 1", "LEFT",
