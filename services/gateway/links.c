@@ -205,7 +205,7 @@ static void on_consensus_up(void *arg, ipc_link *link) {
 static void on_consensus_down(void *arg, ipc_link *link) {
         gateway *gw = arg;
         (void) link;
-        gw->node = (node_view) {0};
+        gw->node = (node_view) { .feature_level = gw->node.feature_level };
         if (!gw->stopping)
                 gateway_log_error(gw, "Lost the connection to rq-consensus");
         backend_consensus_down(gw);

@@ -67,6 +67,31 @@ static void start(exchange *ex) {
                 on_granted(&p->run.work, &refusal);
 }
 
+static void on_node_state(exchange *ex) {
+        if (ex->gw->node.feature_level == 0)
+                return;
+        exchange_end_wait(ex);
+        start(ex);
+}
+
+static void on_no_node_state(exchange *ex) {
+        hrana_refuse(ex, 503, "rq-consensus does not answer, nothing was done, try again", "SQLITE_BUSY",
+                     ERROR_UNAVAILABLE);
+}
+
+/* The rules for an idempotency key depend on the feature level, which a new gateway doesn't know yet. Reads go ahead,
+ * since some need no consensus. */
+static void start_when_level_is_known(exchange *ex) {
+        static const exchange_wait for_level = { .on_deadline = on_no_node_state, .on_node_state = on_node_state };
+        if (ex->gw->node.feature_level != 0 || http_conn_request(ex->conn)->idempotency_key.size == 0 ||
+            need_of(pipeline_of(ex)) == NAMED_ONLY_READS) {
+                start(ex);
+                return;
+        }
+        const uint64_t left_us = exchange_time_left_us(ex), limit_us = LINK_WAIT_MS * UINT64_C(1000);
+        exchange_hold(ex, &for_level, left_us < limit_us ? left_us : limit_us);
+}
+
 static void on_settled(exchange *ex, const failure_answer *refusal) {
         const rq_bytes baton = pipeline_of(ex)->in.body.baton;
         if (refusal != NULL)
@@ -74,7 +99,7 @@ static void on_settled(exchange *ex, const failure_answer *refusal) {
         else if (baton.size > 0 && database_mark_of(baton) != ex->params.database)
                 hrana_refuse_invalid(ex, DATABASE_TOKEN_IS_FOREIGN("baton"));
         else
-                start(ex);
+                start_when_level_is_known(ex);
 }
 
 /* A new stream begins with the cached number, which its first call confirms. A describe cannot: it reads this node's

@@ -222,7 +222,10 @@ static void warn_if_rounded(const exchange *client, const value *v) {
 
 static rq_err put_statement(hrana_run *run, uint32_t i) {
         const hrana_statement *s = statement_at(run, i);
-        const bool keeps_prefixes = run->work.client->gw->node.feature_level >= SQL_RULES_0_7 && needs_prefixes(s);
+        const uint32_t level = run->work.client->gw->node.feature_level;
+        if (level == 0 && needs_prefixes(s)) /* the wrong form would bind other values */
+                return RQ_EAGAIN;
+        const bool keeps_prefixes = level >= SQL_RULES_0_7 && needs_prefixes(s);
         rq_buf *statements = &run->work.statements;
         rq_bytes sql;
         size_t start;

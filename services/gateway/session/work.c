@@ -308,6 +308,12 @@ static bool may_leave_open(session_work *w) {
         return w->has_url || w->protocol->is_self_contained == NULL || !w->protocol->is_self_contained(w);
 }
 
+static void refuse_call(session_work *w, call_kind kind, const char *text, error_code code) {
+        if (call_is_step(kind))
+                (void) session_fire(w->session, ON_REFUSED);
+        session_refuse(w, text, code);
+}
+
 static void send_call(session_work *w, call *c) {
         session *s = w->session;
         call_result supplied;
@@ -316,10 +322,8 @@ static void send_call(session_work *w, call *c) {
         int r = w->no_memory ? RQ_ENOMEM : RQ_OK;
         if (r >= 0 && w->protocol->before_call != NULL)
                 r = w->protocol->before_call(w, c, &supplied);
-        if (r < 0 && call_is_step(kind))
-                (void) session_fire(s, ON_REFUSED);
         if (r < 0)
-                session_refuse(w, "out of memory", ERROR_SQLITE_NOMEM);
+                refuse_call(w, kind, "out of memory", ERROR_SQLITE_NOMEM);
         if (r > 0)
                 complete(w, &supplied);
         if (r != 0)
@@ -360,8 +364,14 @@ static void on_temporary_known(void *arg, void *state) {
 static void start_call(session_work *w, call_kind kind, call *c) {
         w->session->database = w->client->params.database;
         c->kind = kind;
-        if (kind == CALL_REQUEST || kind == CALL_BEGIN || kind == CALL_RUN)
-                check(w, w->text.size > 0 ? statement_put(&w->statements, w->text) : w->protocol->put(w));
+        if (kind == CALL_REQUEST || kind == CALL_BEGIN || kind == CALL_RUN) {
+                const rq_err r = w->text.size > 0 ? statement_put(&w->statements, w->text) : w->protocol->put(w);
+                if (r == RQ_EAGAIN) {
+                        refuse_call(w, kind, "nothing was done, try again: the node is starting", ERROR_SQLITE_BUSY);
+                        return;
+                }
+                check(w, r);
+        }
         if (kind == CALL_REQUEST && session_has_temporary(rq_bytes_text(w->session->state))) {
                 c->kind = CALL_TEMPORARY;
         } else if (kind == CALL_REQUEST && !c->describe && !c->reads_only && !w->no_memory &&

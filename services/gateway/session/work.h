@@ -22,7 +22,8 @@ typedef struct session_work session_work;
 
 /* What a protocol provides. */
 typedef struct session_protocol {
-        /* Appends the current statements to work->statements. Errors: RQ_ENOMEM. */
+        /* Appends the current statements to work->statements. Errors: RQ_ENOMEM; RQ_EAGAIN: their form depends on
+         * the feature level, which is not known yet. */
         rq_err (*put)(session_work *work);
         /* Called once for each statement that is started, before the starting function returns or later. */
         void (*on_result)(session_work *work, const session_result *result);

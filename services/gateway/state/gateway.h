@@ -59,7 +59,7 @@ typedef struct node_view {
         node_role role;
         uint64_t term;
         uint32_t members;             /* the number of the cluster's members; 0: not known */
-        uint32_t feature_level;       /* what all members understand in the log */
+        uint32_t feature_level;       /* what all members understand in the log. It outlasts the link; 0: never told */
         uint64_t clock_start_us;      /* for node_date_us() */
         int64_t log_clock_start_us;   /* the clock of the log, minus the monotonic clock */
         steady_clock clock;
