@@ -102,8 +102,12 @@ static rq_err admit(queue_state *q, exchange *ex) {
                 size_trials_enter(ex, on_tried);
                 return RQ_OK;
         }
+        if (key.size > 0 && !gw->node.known) {
+                api_refuse_for_now(ex, ERROR_UNAVAILABLE, "nothing was done, try again: the node is starting");
+                return RQ_OK;
+        }
         /* In the queue it would delay all later writes until the last member is upgraded. */
-        if (key.size > 0 && (!gw->node.known || gw->node.feature_level < KEYS_LEVEL)) {
+        if (key.size > 0 && gw->node.feature_level < KEYS_LEVEL) {
                 api_refuse_for_now(ex, ERROR_UPGRADE_PENDING,
                                    "all members must run version 0.2 before a queued write can have an "
                                    "Idempotency-Key, nothing was done");

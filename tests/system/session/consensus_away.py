@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A gateway without a link to rq-consensus must not treat libSQL's requests as in a cluster of the oldest version."""
+"""A gateway without a link to rq-consensus must not treat requests as in a cluster of the oldest version."""
 
 import contextlib
 import http.client
@@ -118,7 +118,15 @@ def a_write_waits_only_for_its_timeout(c):
     c.check(query(node, "SELECT * FROM t") == [], "nothing was done")
 
 
-TESTS = [a_lost_transaction_keeps_its_stream, parameters_keep_their_prefixes, a_write_waits_only_for_its_timeout]
+def a_queued_write_is_not_told_to_upgrade(c):
+    node = started(c)
+    with dead_consensus(node), contextlib.closing(node.client(60)) as client:
+        response = client.request("POST", "/db/execute?queue", json.dumps([INSERT]), {"Idempotency-Key": "k"})
+        c.check((response.status, response.get("X-Rq-Error")) == (503, "UNAVAILABLE"), f"{response.status} {response.body}")
+
+
+TESTS = [a_lost_transaction_keeps_its_stream, parameters_keep_their_prefixes, a_write_waits_only_for_its_timeout,
+         a_queued_write_is_not_told_to_upgrade]
 
 if __name__ == "__main__":
     sys.exit(cases.main(TESTS, cases.Case, cases.arguments(__doc__).parse_args()))
