@@ -109,6 +109,8 @@ static inline harness *harness_open(void (*tune)(harness *h)) {
                 .access_staleness_us = 10000000,
                 .join_as = "",
                 .api_addr = "127.0.0.1:4001",
+                .self_url = "",
+                .extensions_path = "",
                 .tls = { .flags = "http", .cert_file = "", .key_file = "" },
                 .raft_adv_addr = "127.0.0.1:4002",
                 .node_id = "n1",
