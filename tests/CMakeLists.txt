@@ -27,7 +27,6 @@ function(rq_unit_tests folder golden)
                                RQ_SOURCE_DIR="${CMAKE_SOURCE_DIR}" RQ_BIN_DIR="${CMAKE_BINARY_DIR}/bin")
     set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
     add_test(NAME ${prefix}/${name} COMMAND ${target})
-    set_tests_properties(${prefix}/${name} PROPERTIES TIMEOUT 900)
   endforeach()
 endfunction()
 

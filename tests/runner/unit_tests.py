@@ -13,11 +13,13 @@ from xml.etree import ElementTree
 import machine
 from job import ROOT
 
+TIMEOUT_S = {"short": 900, "usual": 900, "long": 3600}    # of one test program
+
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--length", choices=("short", "usual", "long"), default="usual", help="how many random cases to try")
+    parser.add_argument("--length", choices=TIMEOUT_S, default="usual", help="how many random cases to try")
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build-check", help="a finished build (default: build-check)")
     parser.add_argument("--only", default=".", metavar="REGEX", help="the tests whose names match, such as ^store/")
     args = parser.parse_args()
@@ -28,7 +30,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as directory:
         # Two tests per core, because many of them wait for timers or the disk.
         code = subprocess.run(["ctest", "--test-dir", args.build, "-L", "^unit$", "-R", args.only, "--output-on-failure", "-j", str(2 * machine.cores()),
-                               "--test-output-size-passed", "4096", "--test-output-truncation", "head", "--output-junit", directory + "/results"], check=False).returncode
+                               "--timeout", str(TIMEOUT_S[args.length]), "--test-output-size-passed", "4096", "--test-output-truncation", "head", "--output-junit", directory + "/results"], check=False).returncode
         programs = ElementTree.parse(directory + "/results").findall("testcase")
     skipped = sorted({(program.get("name"), case) for program in programs
                       for case in re.findall(r"^\[  SKIPPED \] (\w+)$", program.findtext("system-out", ""), re.M)})
