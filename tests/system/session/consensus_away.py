@@ -121,7 +121,7 @@ def a_write_waits_only_for_its_timeout(c):
 def a_queued_write_is_not_told_to_upgrade(c):
     node = started(c)
     with dead_consensus(node), contextlib.closing(node.client(60)) as client:
-        response = client.request("POST", "/db/execute?queue", json.dumps([INSERT]), {"Idempotency-Key": "k"})
+        response = client.request("POST", "/db/execute?queue&noleader", json.dumps([INSERT]), {"Idempotency-Key": "k"})
         c.check((response.status, response.get("X-Rq-Error")) == (503, "UNAVAILABLE"), f"{response.status} {response.body}")
 
 
