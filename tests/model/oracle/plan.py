@@ -36,6 +36,11 @@ class Plan:
     def old_columns(self, serial):
         return set(self.start[serial].columns) if serial in self.start else set()
 
+    def was_narrowed(self, serial):
+        """Whether the requests dropped a column that the table had before."""
+        after = self.path[-1].tables.get(serial)
+        return bool(after and self.old_columns(serial) - after.columns.keys())
+
     def names_of(self, serial):
         return names_in(self.states, serial)
 

@@ -44,9 +44,9 @@ def require_only_skipped(what, plan, choice, listing):
 def may_warn(plan, serial):
     """The rare cases that list a whole table although it is reverted.
 
-    One of the requests rebuilt it, a column may have moved, or it has a successor.
+    One of the requests rebuilt it or dropped a column, a column may have moved, or it has a successor.
     """
-    return ("rebuilt" in plan.migrations(serial, plan.path)
+    return ("rebuilt" in plan.migrations(serial, plan.path) or plan.was_narrowed(serial)
             or any(plan.may_have_moved(change) for change in plan.chosen if change.table == serial)
             or bool(plan.successors(serial, plan.names_of(serial))))
 
