@@ -27,6 +27,13 @@ def is_on(value):
     return on
 
 
+def statements_from(start, texts):
+    """From a (text, position) on; none if that text is not among these."""
+    text, i = start
+    at = next((n for n, candidate in enumerate(texts) if candidate is text), None)
+    return [] if at is None else [*text.statements[i:], *(sql for other in texts[at + 1:] for sql in other.statements)]
+
+
 class Model:
     def __init__(self, foreign_keys, is_hrana):
         self.db, self.is_hrana = Connection(), is_hrana
@@ -42,6 +49,7 @@ class Model:
         self.turned_off = False     # the client has turned foreign keys off
         self.marks = []             # of the open transaction and its savepoints: (name, foreign keys, turned_off)
         self.begun = (None, 0)      # the text that began that transaction, and the statement's position in it
+        self.broken = (None, 0)     # the same for the last transaction that an error has rolled back
         self.has_local_value = False    # that transaction has read a value of one node
         self.is_aborted = False     # a failed script has rolled it back
         self.has_commit_failed = False      # the last statement was the COMMIT of an aborted transaction
@@ -67,9 +75,11 @@ class Model:
             return Result([], [])
         outcomes = []
         for i, sql in enumerate(text.statements):
-            if not self.in_transaction():
+            if not (was_open := self.in_transaction()):
                 self.begun = (text, i)
             outcome = self.statement(sql, text.args, actual)
+            if was_open and isinstance(outcome, Error) and not self.in_transaction():
+                self.broken = self.begun
             if may_be_stray and self._is_stray(sql, outcome) and outcome != actual:
                 self.used.add(d.STRAY_END)
                 outcome = Result([], [])
@@ -86,11 +96,12 @@ class Model:
     def abandon(self, texts, later=None):
         """Rolls back a transaction that these texts began, and would have ended without an error. Returns whether there was one.
         With `later`, the rest of the request, it rolls back one that a script with parameters began, and that nothing ends."""
-        text, i = self.begun
-        at = next((n for n, candidate in enumerate(texts) if candidate is text), None)
-        if at is None or not self.db.in_transaction():
+        text = self.begun[0]
+        if not statements_from(self.begun, texts) or not self.db.in_transaction():
             return False
-        is_ended = ends_transaction([*text.statements[i:], *(sql for other in [*texts[at + 1:], *(later or ())] for sql in other.statements)])
+        own, outer = (statements_from(start, [*texts, *(later or ())]) for start in (self.begun, self.broken))
+        # Without the error, its first statement would have been a savepoint within the broken transaction.
+        is_ended = ends_transaction(own) or (ends_transaction(outer) and not ends_transaction(outer[:-len(own)]))
         if later is None and is_ended:
             self.used.add(d.FAILED_SCRIPT_HRANA if self.is_hrana else d.FAILED_SCRIPT_HTTP)
         elif later is not None and not is_ended and text.args and len(text.statements) > 1:
