@@ -2,8 +2,8 @@
 cmake_minimum_required(VERSION 4.4)
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "As in the packages: -O3 only takes longer to compile")
 set(CMAKE_C_FLAGS_QUICK "-Og -DNDEBUG" CACHE STRING "The build type of ./quickstart: it compiles in two thirds of the time")
-set(RQ_VERSION 0.7.0 CACHE STRING "Version of programs and packages")
-set(RQ_READERS_SINCE 0.7.0 CACHE STRING "Oldest version that reads what this one writes to disk and says between nodes")
+set(RQ_VERSION 0.8.0 CACHE STRING "Version of programs and packages")
+set(RQ_READERS_SINCE 0.8.0 CACHE STRING "Oldest version that reads what this one writes to disk and says between nodes")
 project(rq VERSION ${RQ_VERSION} LANGUAGES C)
 include(GNUInstallDirs)
 

@@ -3498,7 +3498,7 @@ paths:
       security: []
       responses:
         '200':
-          description: A line such as `rq 0.7.0 (replicated SQLite)`
+          description: A line such as `rq 0.8.0 (replicated SQLite)`
           content:
             text/plain: {}
         '400': {$ref: '#/components/responses/BadRequest'}

@@ -3,7 +3,7 @@
 #define RQ_PROTO_FEATURE_LEVELS_H
 
 enum {
-        RECORD_FEATURE_LEVEL   = 8, /* of this build */
+        RECORD_FEATURE_LEVEL   = 9, /* of this build */
 
         BASE_LEVEL             = 1,
         LOADS_AND_GROUPS_LEVEL = 2, /* also BEGIN and SAVEPOINT in a request */
@@ -32,6 +32,7 @@ enum {
         REPAIR_LEVEL           = 8, /* a store repairs one database from any other member's store */
         MOVE_LEVEL             = 8, /* one database's users can be added from an archive, and restored users keep ids */
         INDEX_JUMP_LEVEL       = 8, /* a record can skip indexes (index_jump.h) */
+        LEASE_LEVEL            = 9, /* followers honor the lease that the leader announces, also after a refusal */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */

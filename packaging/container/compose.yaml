@@ -1,7 +1,7 @@
 # Three nodes on one machine: docker compose up, or podman-compose up. The image: packaging/container/build rq.tar && docker load -i rq.tar
 # Each has its own volume. Clients reach them on ports 4001, 4011 and 4021; they find each other by the names of the services.
 x-node: &node
-  image: ${RQ_IMAGE:-rq:0.7.0}
+  image: ${RQ_IMAGE:-rq:0.8.0}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -2,7 +2,7 @@
 # docker compose -f packaging/container/compose.yaml -f packaging/container/mirror.yaml up
 services:
   mirror:
-    image: ${RQ_IMAGE:-rq:0.7.0}
+    image: ${RQ_IMAGE:-rq:0.8.0}
     entrypoint: [rqctl, "--host=http://n1:4001", "--alternatives=n2:4001,n3:4001", mirror, /data/app.db]
     read_only: true
     cap_drop: [ALL]

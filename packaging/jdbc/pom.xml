@@ -4,7 +4,7 @@
 
   <groupId>rq</groupId>
   <artifactId>rq-jdbc</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
   <name>rq JDBC driver</name>
 
   <properties>

@@ -19,7 +19,7 @@ spec:
         - name: rq-proxy
           # A sidecar starts before the application, and stops after it.
           restartPolicy: Always
-          image: rq:0.7.0
+          image: rq:0.8.0
           command: [rq-proxy]
           env:
             # The addresses of the pods, not of the service: the proxy selects the node.

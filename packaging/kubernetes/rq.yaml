@@ -8,7 +8,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rq
     app.kubernetes.io/instance: "rq"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -24,7 +24,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rq
     app.kubernetes.io/instance: "rq"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -34,7 +34,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rq
     app.kubernetes.io/instance: "rq"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: ["rq"], verbs: [get]}
 ---
@@ -46,7 +46,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rq
     app.kubernetes.io/instance: "rq"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: "rq"}
 subjects:
   - {kind: ServiceAccount, name: "rq", namespace: "default"}
@@ -60,7 +60,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rq
     app.kubernetes.io/instance: "rq"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -80,7 +80,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rq
     app.kubernetes.io/instance: "rq"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     rq/clients: "true"
 spec:
   type: ClusterIP
@@ -98,7 +98,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rq
     app.kubernetes.io/instance: "rq"
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
 spec:
   replicas: 3
   serviceName: "rq-nodes"
@@ -115,7 +115,7 @@ spec:
       labels:
         app.kubernetes.io/name: rq
         app.kubernetes.io/instance: "rq"
-        app.kubernetes.io/version: "0.7.0"
+        app.kubernetes.io/version: "0.8.0"
     spec:
       # Kubernetes' own variables of a service named "rq" look like flags.
       enableServiceLinks: false
@@ -148,7 +148,7 @@ spec:
                     app.kubernetes.io/instance: "rq"
       containers:
         - name: rq
-          image: "rq:0.7.0"
+          image: "rq:0.8.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -25,7 +25,7 @@ import node_tools
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BASE = "90f0cd721d16dc98c91b212c6ddd6a431eedec0e"  # release 0.3
-LATEST_RELEASE = "a1fbd78ed29a537b2019e08b4f40cd4661258267"  # 0.6
+LATEST_RELEASE = "2507c92f72a293bf2cbd355ff36055e8d0d0ccf5"  # 0.7
 CLANG_TIDY = "clang-tidy-22"
 
 

@@ -4,7 +4,7 @@ from cluster_nodes import raft_state, state_of, wait_for
 from replication.upgrade import RELEASED, build_released
 from rqnode import NodeError
 
-VERSION, OLD_LEVEL = "0.6", 7
+VERSION, OLD_LEVEL = "0.7", 8
 SHARE = 0.5     # of the trial, after which all nodes are new
 
 

@@ -408,7 +408,7 @@ def an_older_node_never_serves_protected_data(c):
              snapshots.first_index(admin.node) > index + 1, 0.1)
     member.start()
     check_serves_nothing(c, member, "The snapshot cannot be installed")
-    c.check(state_of(admin.node)["feature_level"] == 8, "a lower feature level would admit older nodes, and block revocations")
+    c.check(state_of(admin.node)["feature_level"] == 9, "a lower feature level would admit older nodes, and block revocations")
     admin.user("late")
     member.kill_tree()
     member.command[0] = new

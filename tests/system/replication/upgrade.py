@@ -32,7 +32,8 @@ from rqnode import Client as Connection, Node, Tally, exit_on_sigterm, send_sign
 from sql import extensions
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
-RELEASED = {"0.1": "2e36da3", "0.2": "776b435e", "0.3": "90f0cd72", "0.4": "3315c63f", "0.5": "ead696f2", "0.6": "a1fbd78e"}
+RELEASED = {"0.1": "2e36da3", "0.2": "776b435e", "0.3": "90f0cd72", "0.4": "3315c63f", "0.5": "ead696f2", "0.6": "a1fbd78e",
+            "0.7": "2507c92f"}
 CORE_SERVICES = ("rq-consensus", "rq-gateway", "rq-store")
 SIDE_SERVICES = ("rq-backup", "rq-cdc")
 

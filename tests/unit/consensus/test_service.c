@@ -732,7 +732,7 @@ static void test_a_node_in_no_cluster_has_no_leader(void **state) {
         while (ipc_connector_link(c->gateway) == NULL && rq_clock_mono_us() < end_us)
                 client_turn(c, 5);
         client_get_status(c);
-        assert_non_null(strstr((char *) c->status.data, "\"feature_level\":8"));
+        assert_non_null(strstr((char *) c->status.data, "\"feature_level\":9"));
         client_propose(c, 1, 10, 0);
         client_propose_kind(c, RECORD_LOAD_CHUNK, 2, 100, 0);
         for (uint64_t id = 1; id <= 2; id++) {

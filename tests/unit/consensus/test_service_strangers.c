@@ -343,7 +343,7 @@ static void test_the_level_of_a_member_outlives_a_restart(void **state) {
         (void) state;
         pid_t pid = start();
         client *c = client_new(dir, false);
-        expect_level(c, "\"feature_level\":8");
+        expect_level(c, "\"feature_level\":9");
         peer_hello hello = hello_of(&n2, 0); /* a build so old doesn't count its starts */
         hello.feature_level = 1;
         assert_int_equal(come(&hello, NULL), PEER_PONG);
@@ -362,7 +362,7 @@ static void test_the_level_of_a_member_outlives_a_restart(void **state) {
         /* It comes back with this version. */
         hello = hello_of(&n2, 1);
         assert_int_equal(come(&hello, NULL), PEER_PONG);
-        expect_level(c, "\"feature_level\":8");
+        expect_level(c, "\"feature_level\":9");
         c = client_free(c);
         assert_int_equal(service_kill(pid, SIGTERM), 0);
 }
