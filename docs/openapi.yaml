@@ -1,6 +1,6 @@
 # The HTTP API of an rq node. docs/reference/http-api.md is generated from this file by packaging/reference/generate.
 # tests/lint and tests/system/http_api/openapi.py compare it with the gateway.
-# A Boolean parameter is true if present, whatever its value. x-rq-extension marks additions to rqlite's data endpoints.
+# A Boolean parameter without a value is true. x-rq-extension marks additions to rqlite's data endpoints.
 openapi: 3.1.0
 info:
   title: rq
@@ -9,12 +9,12 @@ info:
   description: |
     rq implements the HTTP API of rqlite v10. Any node serves every request.
     The names after `basic` and `token` are the permissions that a request needs, on nodes with `-auth`.
-    A response has an `X-Rq-Warning` header for each parameter or value that was ignored, for a reused `Idempotency-Key`, and for loaded data that rq treats differently from its source.
+    A response has an `X-Rq-Warning` header for a reused `Idempotency-Key`, and for loaded data that rq treats differently from its source.
     Every response with a status of 400 or above has an `X-Rq-Error` header, whose value is an `ErrorCode`.
 servers:
   - url: http://localhost:4001
   - url: http://localhost:4001/databases/{database}
-    description: A named database. It has the paths for SQL, sessions, Hrana and data, and refuses unknown parameters
+    description: A named database. It has the paths for SQL, sessions, Hrana and data
     variables: {database: {default: default}}
 tags:
   - name: SQL
@@ -52,7 +52,7 @@ tags:
       Branches don't support [session URLs](http-api.md#session-urls), `/db/tx`, Hrana (libSQL's protocol), loads, queued writes, `Idempotency-Key` or `VACUUM`.
   - name: Access control
     description: |
-      These endpoints manage [users, roles and tokens](access.md). They reject unknown JSON fields and query parameters.
+      These endpoints manage [users, roles and tokens](access.md). They reject unknown JSON fields.
 
       When a request removes rights, the response's `unconfirmed` array lists the nodes that don't enforce the change yet. Every change accepts an [idempotency key](http-api.md#idempotency-keys). A new token is shown only once: if you retry the request that created it, you get `ALREADY_APPLIED` and the token's ID.
   - name: Nodes and leader
@@ -2005,7 +2005,7 @@ paths:
         - {$ref: '#/components/parameters/undo_to'}
         - {$ref: '#/components/parameters/strict'}
         - {$ref: '#/components/parameters/tables'}
-        - {name: plan, in: query, description: 'Previews the undo. `from` and `to` must be log indexes', schema: {type: boolean, const: true}}
+        - {name: plan, in: query, description: 'Previews the undo. `from` and `to` must be log indexes', schema: {type: boolean}}
         - {$ref: '#/components/parameters/undo_force'}
         - {$ref: '#/components/parameters/complete'}
       responses:
@@ -2509,7 +2509,7 @@ paths:
       summary: Transfer leadership
       tags: [Nodes and leader]
       description: |
-        If `POST /leader` has no body, the leader chooses its successor. To name the successor, send its ID in a JSON body. The `Content-Type` header must be exactly as shown:
+        If `POST /leader` has no body, the leader chooses its successor. To name the successor, send its ID in a JSON body:
 
         ```bash
         curl -XPOST 'localhost:4001/leader?wait' -H 'Content-Type: application/json' -d '{"id": "n2"}'
@@ -3516,38 +3516,38 @@ components:
     basic: {type: http, scheme: basic}
     token: {type: http, scheme: bearer, description: 'A token, a JWT, or `user:password` in base64'}
   parameters:
-    load_force: {name: force, in: query, x-rq-extension: true, description: 'Loads into a [read-only database](databases.md#read-only-databases). Needs the permission `all`', schema: {type: boolean, const: true}}
+    load_force: {name: force, in: query, x-rq-extension: true, description: 'Loads into a [read-only database](databases.md#read-only-databases). Needs the permission `all`', schema: {type: boolean}}
     apply_to: {name: to, in: query, description: 'Applies only the writes up to this `index` of the branch', schema: {type: string, pattern: '^[0-9]{1,18}$'}}
     preserve_row_ids:
       name: preserve_row_ids
       in: query
       description: A SQL dump includes the rowids of tables without an INTEGER PRIMARY KEY
-      schema: {type: string, enum: ['true', 'false']}
+      schema: {type: boolean}
     pretty:
       name: pretty
       in: query
       description: Indents the JSON
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     timings:
       name: timings
       in: query
       description: Adds `time` in seconds, for each result and for the whole request
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     transaction:
       name: transaction
       in: query
       description: 'Runs the request [atomically](sql.md#statements-and-transactions)'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     associative:
       name: associative
       in: query
       description: Returns rows as objects
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     blob_array:
       name: blob_array
       in: query
       description: Returns BLOBs as arrays of numbers instead of base64
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     session:
       name: session
       in: query
@@ -3559,24 +3559,24 @@ components:
       name: qualify_columns
       in: query
       description: 'Prefixes column names with the table, as in `t.id`'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     typed:
       name: typed
       in: query
       x-rq-extension: true
       description: 'Returns [typed values](reference/http-api.md#typed-values), exactly as they are stored'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     raft_index:
       name: raft_index
       in: query
       description: 'Adds the request''s Raft log index to the response, if it has one'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     token:
       name: token
       in: query
       x-rq-extension: true
       description: Adds a `token` to the response. Pass it as `min_index` to read your own writes
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     level:
       name: level
       in: query
@@ -3591,7 +3591,7 @@ components:
       name: freshness_strict
       in: query
       description: 'With `freshness`, the read also sees every write that was committed before the node last heard from the leader'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     linearizable_timeout:
       name: linearizable_timeout
       in: query
@@ -3617,7 +3617,7 @@ components:
       name: redirect
       in: query
       description: '[Redirects to the leader](reference/http-api.md#forwarding) instead of forwarding the request'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     retries:
       name: retries
       in: query
@@ -3627,23 +3627,23 @@ components:
       name: queue
       in: query
       description: 'Responds as soon as the write is [queued](http-api.md#queued-writes)'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     wait:
       name: wait
       in: query
       description: Responds only when the queued write or the leadership transfer has finished
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     noleader:
       name: noleader
       in: query
       description: Serves the request even if there is no leader
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     local:
       name: local
       in: query
       x-rq-extension: true
       description: Checks only whether the node serves reads at level `none`, without contacting another node
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     q:
       name: q
       in: query
@@ -3676,18 +3676,18 @@ components:
       name: nonvoters
       in: query
       description: Includes read replicas
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     noprobe:
       name: noprobe
       in: query
       x-rq-extension: true
       description: Reports what the node knows already, instead of contacting every member
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     sync:
       name: sync
       in: query
       description: Also checks that the node has applied everything that was committed before the request
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     trailing_logs:
       name: trailing_logs
       in: query
@@ -3757,17 +3757,17 @@ components:
       name: only
       in: query
       description: 'With `tables`, omits the views that are not listed'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     vacuum:
       name: vacuum
       in: query
       description: Vacuums the copy. It cannot be combined with `fmt`
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     compress:
       name: compress
       in: query
       description: Compresses the file with gzip
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     tables:
       name: tables
       in: query
@@ -3809,9 +3809,9 @@ components:
       name: strict
       in: query
       description: 'Makes all changes or none. A refusal has an `error` with the code `CONFLICT`, followed by the usual lists'
-      schema: {type: boolean, const: true}
-    undo_force: {name: force, in: query, description: 'Allows the undo to remove [the last copy of values](undo.md#migrations). Without it, such an undo has an `error` with the code `CONFLICT`', schema: {type: boolean, const: true}}
-    complete: {name: complete, in: query, x-rq-extension: true, description: 'Responds with 410 instead of an earlier state than `as_of`, or a part of the period. `rq-proxy` then asks the other nodes', schema: {type: boolean, const: true}}
+      schema: {type: boolean}
+    undo_force: {name: force, in: query, description: 'Allows the undo to remove [the last copy of values](undo.md#migrations). Without it, such an undo has an `error` with the code `CONFLICT`', schema: {type: boolean}}
+    complete: {name: complete, in: query, x-rq-extension: true, description: 'Responds with 410 instead of an earlier state than `as_of`, or a part of the period. `rq-proxy` then asks the other nodes', schema: {type: boolean}}
     undo_to:
       name: to
       in: query
@@ -3821,36 +3821,36 @@ components:
       name: once
       in: query
       description: Ends the stream after the existing changes
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     write:
       name: write
       in: query
       x-rq-extension: true
       description: 'Takes the [write lock](transactions.md#the-write-lock) immediately, as `BEGIN IMMEDIATE` does'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     concurrent:
       name: concurrent
       in: query
       x-rq-extension: true
       description: 'Begins a [concurrent transaction](transactions.md#concurrent-transactions), as `BEGIN CONCURRENT` does'
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     force:
       name: force
       in: query
       x-rq-extension: true
       description: Accepts the nearest earlier state, or a restore that cannot be reversed
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     exclusive:
       name: exclusive
       in: query
       x-rq-extension: true
       description: Takes the write lock even in a database with concurrent transactions, as `BEGIN EXCLUSIVE` does
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     row_ids_only:
       name: row_ids_only
       in: query
       description: Omits column values
-      schema: {type: boolean, const: true}
+      schema: {type: boolean}
     changes_format:
       name: fmt
       in: query

@@ -30,3 +30,13 @@ bool field_equals_ignoring_case(rq_bytes a, rq_bytes b) {
         return a.size == b.size &&
                (a.size == 0 || strncasecmp((const char *) a.data, (const char *) b.data, a.size) == 0);
 }
+
+flag_value field_flag(rq_bytes text) {
+        static const char *const words[] = { "true", "false", "1", "0", "yes", "no", "on", "off" };
+        if (text.size == 0)
+                return FLAG_ON;
+        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+                if (field_equals_ignoring_case(text, rq_bytes_text(words[i])))
+                        return i % 2 == 0 ? FLAG_ON : FLAG_OFF;
+        return FLAG_INVALID;
+}

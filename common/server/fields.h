@@ -14,4 +14,8 @@ rq_bytes field_trim(rq_bytes text);
 
 bool field_equals_ignoring_case(rq_bytes a, rq_bytes b);
 
+/* The value of a Boolean query parameter. An empty one turns it on. */
+typedef enum flag_value { FLAG_INVALID, FLAG_OFF, FLAG_ON } flag_value;
+flag_value field_flag(rq_bytes text);
+
 #endif

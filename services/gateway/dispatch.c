@@ -23,6 +23,7 @@
 #include "cluster/idempotency.h"
 #include "cluster/join_users.h"
 #include "cluster/leader_wait.h"
+#include "core/param_check.h"
 #include "database_mark.h"
 #include "json/json_writer.h"
 #include "request/shares.h"
@@ -31,7 +32,6 @@
 #include "request/audit.h"
 #include "request/permit.h"
 #include "request/reasons.h"
-#include "request/warnings.h"
 #include "session/named.h"
 
 /* Turns "http://host/path?query" into "/path?query"; other forms stay. */
@@ -201,21 +201,20 @@ static bool new_exchange(gateway *gw, http_conn *conn, const endpoint *e, const 
 
 /* --- the endpoint's steps ----------------------------------------------------- */
 
+/* OPTIONS gets here only as a health check. */
+static bool takes_method(const endpoint *e, const http_request *request) {
+        return (e->route.methods & (request->method == METHOD_OPTIONS ? METHOD_GET : request->method)) != 0;
+}
+
 /* Answers a request that needs no exchange. False: it needs one. */
 static bool answer_at_once(gateway *gw, http_conn *conn, const endpoint *e, rq_bytes path) {
-        const unsigned method = http_conn_request(conn)->method; /* OPTIONS gets here only as a health check */
-        if ((e->route.methods & (method == METHOD_OPTIONS ? METHOD_GET : method)) == 0)
+        if (!takes_method(e, http_conn_request(conn)))
                 answer_method(conn, e);
         else if (e->functions->answer != NULL)
                 e->functions->answer(gw, conn, path);
         else
                 return false;
         return true;
-}
-
-static void on_param_warning(void *arg, const char *text) {
-        exchange *ex = arg;
-        warnings_add(ex->gw, ex->conn, text);
 }
 
 static bool enter_database(exchange *ex, failure_answer *ret_refusal) {
@@ -245,7 +244,6 @@ static void begin_endpoint(exchange *ex) {
         if (!take_shares(ex))
                 return;
         ex->has_begun = true;
-        param_warnings_find(&ex->params, ex->endpoint->functions == &backup_endpoint, on_param_warning, ex);
         const http_request *request = http_conn_request(ex->conn);
         const char *problem = request->idempotency_key.size + request->attempt.size > 0 ? idempotency_begin(ex) : NULL;
         if (ex->params.session.size > 0 && database_mark_of(ex->params.session) != ex->params.database)
@@ -312,7 +310,9 @@ static void refuse_too_large(exchange *ex, uint64_t limit) {
 /* Gathers a small body, which the endpoint reads when it is complete. */
 static void gather(exchange *ex, rq_bytes piece) {
         const uint64_t limit = ex->endpoint->body_bytes_max;
-        if (limit != BODY_NONE && (ex->body.size + piece.size > limit || rq_buf_append_bytes(&ex->body, piece) < 0))
+        if (limit == BODY_NONE)
+                api_refuse_unwanted_body(ex, piece);
+        else if (ex->body.size + piece.size > limit || rq_buf_append_bytes(&ex->body, piece) < 0)
                 refuse_too_large(ex, limit);
         else if (ex->endpoint->functions->gathered != NULL)
                 ex->endpoint->functions->gathered(ex, piece);
@@ -532,6 +532,11 @@ static bool choose_read_default(const gateway *gw, http_conn *conn, params *p) {
         return false;
 }
 
+static void refuse_parameter(http_conn *conn, const char *problem) {
+        reason_add_for(conn, ERROR_INVALID_REQUEST, problem);
+        http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
+}
+
 /* The order of these checks is part of the contract: parameters before path,
  * path before permission, permission before method (docs/http-api.md). */
 static void on_headers(void *arg, http_conn *conn) {
@@ -565,8 +570,7 @@ static void on_headers(void *arg, http_conn *conn) {
                 return;
         }
         if (params_parse(query != NULL ? query + 1 : path, query_size, &p, problem) < 0) {
-                reason_add_for(conn, ERROR_INVALID_REQUEST, problem);
-                http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
+                refuse_parameter(conn, problem);
                 return;
         }
         if (!choose_read_default(gw, conn, &p))
@@ -601,11 +605,12 @@ static void on_headers(void *arg, http_conn *conn) {
                 return;
         }
         const char *refusal = past_request_read(gw, e, request, rq_bytes_of(path, path_size), &p);
-        if (refusal != NULL) {
+        if (refusal != NULL)
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST, refusal);
-                return;
-        }
-        admit(gw, conn, e, &p, rq_bytes_of(path, path_size), rq_buf_bytes(&location));
+        else if (query_size > 0 && takes_method(e, request) && !params_check(&p, e->parameters, problem))
+                refuse_parameter(conn, problem);
+        else
+                admit(gw, conn, e, &p, rq_bytes_of(path, path_size), rq_buf_bytes(&location));
 }
 
 static void on_body(void *arg, http_conn *conn, rq_bytes piece) {

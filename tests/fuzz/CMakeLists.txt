@@ -53,7 +53,7 @@ rq_fuzzer(gateway_access LINKS rq_gateway_parts
                   proto/access_operations proto/catalog_format)
 rq_fuzzer(gateway_texts LINKS rq_gateway_parts MAX_LEN 1024
           PARSERS gateway/core/basic_auth gateway/core/byte_size gateway/core/database_path gateway/core/moment gateway/core/numeral
-                  gateway/core/param_warnings gateway/core/short_real gateway/hrana/streams)
+                  gateway/core/param_check gateway/core/short_real gateway/hrana/streams)
 rq_fuzzer(common_texts LINKS rq_server rq_json_reader MAX_LEN 512
           PARSERS common/base/base64 common/base/csv_number common/base/duration common/base/table_list common/base/time_text
                   common/base/utf8 common/server/encoding common/server/fields common/server/namespace common/server/origin

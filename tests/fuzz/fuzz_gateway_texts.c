@@ -8,7 +8,7 @@
 #include "core/database_path.h"
 #include "core/moment.h"
 #include "core/numeral.h"
-#include "core/param_warnings.h"
+#include "core/param_check.h"
 #include "core/short_real.h"
 #include "fuzz.h"
 #include "hrana/streams.h"
@@ -60,20 +60,13 @@ static void check_numbers(rq_bytes text, const char *string) {
                 rq_assert(when.index == strtoull(string, NULL, 10));
 }
 
-/* A warning becomes a quoted string in a header. */
-static void check_warning(void *arg, const char *text) {
-        (void) arg;
-        for (const char *c = text; *c != '\0'; c++)
-                rq_assert(*c >= ' ' && *c <= '~' && *c != '"' && *c != '\\');
-}
-
 static void check_query(rq_bytes text) {
         char problem[PARAMS_PROBLEM_BYTES], *query = fuzz_string(text);
         params p;
-        if (params_parse(query, text.size, &p, problem) == RQ_OK) {
-                param_warnings_find(&p, false, check_warning, NULL);
-                param_warnings_find(&p, true, check_warning, NULL);
-        }
+        if (params_parse(query, text.size, &p, problem) == RQ_OK &&
+            !params_check(&p, PARAM_BIT(PARAM_COUNT) - 1, problem))
+                for (const char *c = problem; *c != '\0'; c++)
+                        rq_assert(*c >= ' ' && *c <= '~');
         free(query);
 }
 

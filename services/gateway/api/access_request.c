@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/management.h"
 #include "base/assert.h"
 #include "base/cleanup.h"
 #include "cluster/access_refresh.h"
-#include "core/param_warnings.h"
 #include "request/answers.h"
 
 void access_request_refuse_path(exchange *ex) {
@@ -30,20 +30,10 @@ static bool take_part(rq_bytes *rest, char *part, size_t room) {
 }
 
 bool access_request_read(exchange *ex, access_path *ret_path) {
-        static const char *const allowed[] = { "timeout", "pretty", "min_index", "key_timeout", "redirect", "retries",
-                                               NULL };
-        const char *other = params_find_other(&ex->params, allowed);
-        char problem[PARAM_WARNING_BYTES] = "";
         rq_bytes rest = exchange_path_after(ex, "/access");
         access_path path = {0};
-        if (ex->params.named.size > 0)
-                (void) snprintf(problem, sizeof problem, "this path belongs to no session: send it without one");
-        else if (other != NULL)
-                (void) snprintf(problem, sizeof problem, "this request does not take the parameter '%s'", other);
-        if (problem[0] != '\0' || param_warnings_refuse(&ex->params, false, problem)) {
-                api_refuse_invalid(ex, problem);
+        if (!management_check_session(ex))
                 return false;
-        }
         if (!take_part(&rest, path.collection, sizeof path.collection) ||
             !take_part(&rest, path.name, sizeof path.name) || !take_part(&rest, path.action, sizeof path.action) ||
             rest.size > 0) {

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "cluster/backend.h"
 #include "core/database_path.h"
-#include "core/param_warnings.h"
 #include "gzip/gzip.h"
 #include "request.h"
 #include "request/audit.h"
@@ -14,19 +13,13 @@
 
 static bool skips_failed(const params *p) { return rq_bytes_equal(p->on_error, rq_bytes_text("skip")); }
 
-/* An ignored parameter would give another backup than was meant. */
-static const char *find_problem(const params *p, char text[static PARAM_WARNING_BYTES]) {
-        static const char *const allowed[] = { "compress", "vacuum", "on-error", "noleader", "min_index", "timeout",
-                                               "databases", NULL };
+static const char *find_problem(const params *p) {
         database_name name;
-        const char *other = params_find_other(p, allowed);
         if (p->on_error.size > 0 && !skips_failed(p) && !rq_bytes_equal(p->on_error, rq_bytes_text("stop")))
                 return "on-error must be stop or skip";
         if (p->has_databases && (!database_name_read(p->databases, &name) || database_name_is_default(p->databases)))
                 return "databases must be the name of one database, other than the default one";
-        if (other != NULL)
-                (void) snprintf(text, PARAM_WARNING_BYTES, "this request does not take the parameter '%s'", other);
-        return other != NULL || param_warnings_refuse(p, false, text) ? text : NULL;
+        return NULL;
 }
 
 static void start(exchange *ex) {
@@ -54,9 +47,8 @@ static void start(exchange *ex) {
 }
 
 static void complete(exchange *ex) {
-        char text[PARAM_WARNING_BYTES];
         const ipc_link *store = ipc_connector_link(ex->gw->store);
-        const char *problem = find_problem(&ex->params, text);
+        const char *problem = find_problem(&ex->params);
         const unsigned minor = ex->params.has_databases ? IPC_MINOR_SINGLE_ARCHIVE : IPC_MINOR_ARCHIVES;
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);

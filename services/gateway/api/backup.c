@@ -27,7 +27,19 @@ static Rq__Backup__Format format_of(const params *p) {
                 return RQ__BACKUP__FORMAT__SQL;
         if (rq_bytes_equal(p->fmt, rq_bytes_text("delete")))
                 return RQ__BACKUP__FORMAT__DELETE;
-        return p->vacuum ? RQ__BACKUP__FORMAT__VACUUM : RQ__BACKUP__FORMAT__BINARY; /* an unknown format, too */
+        return p->vacuum ? RQ__BACKUP__FORMAT__VACUUM : RQ__BACKUP__FORMAT__BINARY;
+}
+
+/* Returns the text of a 400 if a parameter would have no effect. */
+static const char *find_unused(const params *p) {
+        const Rq__Backup__Format format = format_of(p);
+        if (format == RQ__BACKUP__FORMAT__SQL)
+                return NULL;
+        if (format != RQ__BACKUP__FORMAT__DELETE && p->fmt.size > 0 && !rq_bytes_equal(p->fmt, rq_bytes_text("binary")))
+                return "unknown value of parameter 'fmt'; use binary, delete or sql";
+        if (p->tables.size > 0 || p->only)
+                return "a SQLite file always has all tables: add fmt=sql, or omit 'tables' and 'only'";
+        return NULL;
 }
 
 /* Splits a list of names at its commas. Returns their number. names: receives them, borrowed; NULL: only counts. */
@@ -51,7 +63,7 @@ static rq_err put_backup(rq_buf *out, const params *p) {
         backup.n_tables = split_tables(p->tables, names);
         backup.tables = names;
         backup.only = p->only;
-        backup.rowids = rq_bytes_equal(p->preserve_row_ids, rq_bytes_text("true"));
+        backup.rowids = p->preserve_row_ids;
         backup.window = backup.format != RQ__BACKUP__FORMAT__SQL;
         return message_put_export(out, RQ__EXPORT__CONTENT_BACKUP, &backup.base);
 }
@@ -80,9 +92,8 @@ static void complete(exchange *ex) {
         ex->gw->metrics.http.backups++;
         if (strcmp(ex->endpoint->route.path, "/dump") == 0)
                 ex->params.fmt = rq_bytes_text("sql");
-        if (p->preserve_row_ids.size > 0 && !rq_bytes_equal(p->preserve_row_ids, rq_bytes_text("true")) &&
-            !rq_bytes_equal(p->preserve_row_ids, rq_bytes_text("false"))) {
-                api_refuse_invalid(ex, "preserve_row_ids must be true or false");
+        if (find_unused(p) != NULL) {
+                api_refuse_invalid(ex, find_unused(p));
                 return;
         }
         if (format_of(p) == RQ__BACKUP__FORMAT__SQL && split_tables(p->tables, NULL) > BACKUP_TABLES_MAX) {

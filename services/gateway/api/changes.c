@@ -17,7 +17,6 @@
 #include "cluster/backend_results.h"
 #include "cluster/change_tables.h"
 #include "cluster/cluster_switch.h"
-#include "core/param_warnings.h"
 #include "damage_advice.h"
 #include "database_pattern.h"
 #include "request/audit.h"
@@ -547,10 +546,6 @@ static void read_changes(exchange *ex) {
                 api_refuse_invalid(ex, "fmt is ndjson or sse");
                 return;
         }
-        if (ex->params.databases.size > 0 && !r->is_merged) {
-                api_refuse_invalid(ex, "this is the stream of one database: use /changes?databases=PATTERN");
-                return;
-        }
         if (!change_tables_fit(ex->params.tables)) {
                 api_refuse_invalid(ex, CHANGE_TABLES_TOO_MANY);
                 return;
@@ -604,15 +599,10 @@ static void read_branch(exchange *ex) {
 
 static void read_all(exchange *ex) {
         changes_request *r = exchange_own(ex);
-        char problem[PARAM_WARNING_BYTES];
         r->is_merged = true;
         if (ex->params.databases.data == NULL)
                 ex->params.databases = rq_bytes_text("*");
-        if (ex->params.misplaced_name.size > 0)
-                api_refuse_invalid(ex, "the parameter is named databases, as in /changes?databases=shop-*");
-        else if (param_warnings_refuse(&ex->params, false, problem)) /* ignoring a misnamed `from` would skip changes */
-                api_refuse_invalid(ex, problem);
-        else if (!database_pattern_is_valid(ex->params.databases))
+        if (!database_pattern_is_valid(ex->params.databases))
                 api_refuse_invalid(ex, "databases " DATABASE_PATTERN_RULE);
         else
                 read_changes(ex);

@@ -4,12 +4,9 @@
 #include "api/hrana_socket.h"
 #include "base/cleanup.h"
 #include "cluster/operation.h"
-#include "core/param_warnings.h"
 #include "database_mark.h"
 #include "request/reasons.h"
 #include "session/named.h"
-
-extern const endpoint_functions console_endpoint;
 
 /* A client need not send the header again when it follows a redirect. */
 static rq_err put_base_first(rq_buf *location, rq_bytes name) {
@@ -41,24 +38,13 @@ bool database_request_take(http_conn *conn, char **path, size_t *size, params *p
         return true;
 }
 
-static void refuse_parameter(http_conn *conn, const char *problem) {
-        reason_add_for(conn, ERROR_INVALID_REQUEST, problem);
-        http_refuse(conn, 400, ERROR_INVALID_REQUEST, problem);
-}
-
 bool database_request_check(http_conn *conn, const endpoint *e, const params *p) {
-        const endpoint_scope scope = e->scope;
-        char problem[PARAM_WARNING_BYTES];
-        if (scope == SCOPE_CLUSTER || (scope == SCOPE_CATALOG && p->base_bytes > 0))
-                http_refuse(conn, 404, ERROR_NOT_FOUND,
-                            "this path is not about one database: send it without /databases/NAME and X-Namespace, "
-                            "to an address that selects no database. An rq-proxy with -database always selects one: "
-                            "use a node's address instead");
-        else if (e->functions != &console_endpoint && /* its page reads ?database= */
-                 param_warnings_refuse(p, e->functions == &backup_endpoint, problem))
-                refuse_parameter(conn, problem);
-        else
+        if (e->scope != SCOPE_CLUSTER && (e->scope != SCOPE_CATALOG || p->base_bytes == 0))
                 return true;
+        http_refuse(conn, 404, ERROR_NOT_FOUND,
+                    "this path is not about one database: send it without /databases/NAME and X-Namespace, to an "
+                    "address that selects no database. An rq-proxy with -database always selects one: use a node's "
+                    "address instead");
         return false;
 }
 

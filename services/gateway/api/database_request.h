@@ -15,7 +15,7 @@ static inline bool database_request_is_possible(const http_request *request, con
  * gets the base URL if only the header names the database. False: the request was refused. */
 bool database_request_take(http_conn *conn, char **path, size_t *size, params *p, rq_buf *location);
 
-/* For a request with p->database_name: whether the endpoint serves it, with these parameters. False: it was refused. */
+/* For a request with p->database_name: whether the endpoint serves it. False: it was refused. */
 bool database_request_check(http_conn *conn, const endpoint *e, const params *p);
 
 /* Responds with 404 to a path that no endpoint has. path: what follows the base URL, if there is one. */

@@ -20,14 +20,13 @@
 #include "base/cleanup.h"
 #include "cluster/database_names.h"
 #include "cluster/lifecycle.h"
-#include "core/param_warnings.h"
 #include "request/audit.h"
 #include "request/endpoint.h"
 #include "request/permit.h"
 
 #define OPERATION(name) RQ__CATALOG_CHANGE__OPERATION__##name
 
-enum { PROBLEM_BYTES = PARAM_WARNING_BYTES };
+enum { PROBLEM_BYTES = 224 };
 
 /* --- responses ------------------------------------------------------------------------ */
 
@@ -143,8 +142,7 @@ static read_level level_of(const exchange *ex) {
 }
 
 static void read_catalog(exchange *ex, const char *name, catalog_read_done *done) {
-        static const char *const allowed[] = { COMMON_PARAMS, "level", NULL };
-        if (management_check_params(ex, allowed))
+        if (management_check_session(ex))
                 catalog_read_granted(ex, name, level_of(ex), done);
 }
 
@@ -383,7 +381,6 @@ static void on_changed(exchange *ex, const failure_answer *refusal, const Rq__Ca
 }
 
 static void change(exchange *ex) {
-        static const char *const allowed[] = { "as_of", COMMON_PARAMS, NULL };
         rq_bytes rest = exchange_path_after(ex, DATABASES_PATH);
         const rq_bytes name = database_path_take_name(&rest);
         const action *a = find_action(http_conn_request(ex->conn)->method, &rest);
@@ -402,9 +399,11 @@ static void change(exchange *ex) {
         if (!database_name_read(forks ? rest : name, &order.name) ||
             (forks && !database_name_read(name, &order.source)))
                 problem = DATABASE_NAME_RULE;
+        if (ex->params.has_as_of && !forks)
+                problem = "this request does not take the parameter 'as_of'";
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);
-        else if (management_check_params(ex, forks ? allowed : allowed + 1) &&
+        else if (management_check_session(ex) &&
                  (json_object_get(options, "owner") == NULL || plan_owner(ex, options, &order)))
                 lifecycle_start(ex, &order, forks || creates ? on_created : on_changed);
 }

@@ -40,18 +40,38 @@
 
 #define PLAIN      0
 #define ONLY_READS TRAIT_ONLY_READS
-#define AS_OF      TRAIT_TAKES_AS_OF
-#define ON_BRANCH  TRAIT_TAKES_BRANCH
-#define WHOLE      TRAIT_WHOLE_DATABASE
 #define FILE_NAME  TRAIT_IGNORES_FILE_NAME
 #define FREES      TRAIT_FREES
+
+#define Q(name) PARAM_BIT(PARAM_##name)
+/* They cannot change what a request does to the data. rq-proxy adds min_index and key_timeout. */
+#define EVERY_ROUTE (Q(TIMEOUT) | Q(PRETTY) | Q(MIN_INDEX) | Q(KEY_TIMEOUT) | Q(REDIRECT) | Q(RETRIES))
+/* Options that rqlite's clients set for a connection, and then send with requests that they don't apply to: its JDBC
+ * driver and gorqlite with all statements, and rqlite-rs with every request. */
+#define RQLITE                                                                                                         \
+        (Q(LEVEL) | Q(FRESHNESS) | Q(FRESHNESS_STRICT) | Q(LINEARIZABLE_TIMEOUT) | Q(DB_TIMEOUT) | Q(TIMINGS) |        \
+         Q(TRANSACTION) | Q(ATOMIC) | Q(QUEUE) | Q(WAIT) | Q(BLOB_ARRAY) | Q(VER) | Q(ERRORS) | Q(NOPARSE) |           \
+         Q(NORWRANDOM) | Q(NORWTIME) | Q(BYPASS))
+#define RESULTS                                                                                                        \
+        (Q(TIMINGS) | Q(ASSOCIATIVE) | Q(BLOB_ARRAY) | Q(QUALIFY_COLUMNS) | Q(TYPED) | Q(RAFT_INDEX) | Q(TOKEN))
+#define STATEMENT (RQLITE | RESULTS | Q(SESSION) | Q(BRANCH) | Q(NOLEADER))
+#define LIBSQL    (Q(LEVEL) | Q(FRESHNESS) | Q(FRESHNESS_STRICT) | Q(LINEARIZABLE_TIMEOUT) | Q(DB_TIMEOUT) | Q(TOKEN))
+#define STREAM    (Q(FROM) | Q(TABLES) | Q(ROW_IDS_ONLY) | Q(ONCE) | Q(FMT))
+#define UNDO      (Q(FROM) | Q(TO) | Q(TABLES) | Q(TABLE) | Q(STRICT) | Q(PLAN) | Q(FORCE) | Q(COMPLETE))
+#define COPY                                                                                                           \
+        (Q(TABLES) | Q(ONLY) | Q(PRESERVE_ROW_IDS) | Q(COMPRESS) | Q(NOLEADER) | Q(AS_OF) | Q(COMPLETE) | Q(BRANCH))
+#define UPLOAD    (Q(ENCODING) | Q(FORCE) | Q(TIMINGS) | Q(CHUNK_KB))
+#define ROWS                                                                                                           \
+        (Q(TABLE) | Q(SEPARATOR) | Q(HEADER) | Q(DECIMAL) | Q(NUMBERS) | Q(ESCAPE) | Q(NULL) | Q(ON_ERROR) | Q(ASK) |  \
+         Q(PREVIEW))
+#define PAGE      PARAM_ANY
 
 #define ROW(name, ...) extern const endpoint_functions name##_endpoint;
 HTTP_ROUTES(ROW)
 #undef ROW
 
 static const endpoint endpoints[] = {
-#define ROW(name, path_, match_, methods_, needs_, rule_, refusal_, body_, waits_, scope_, traits_, proxy_)            \
+#define ROW(name, path_, match_, methods_, needs_, rule_, refusal_, body_, waits_, scope_, traits_, proxy_, ...)       \
         { .route = { .path = path_, .match = MATCH_##match_, .methods = (methods_), .needs = (needs_),                 \
                      .rule = rule_ },                                                                                  \
           .refusal = REFUSAL_##refusal_,                                                                               \
@@ -59,6 +79,7 @@ static const endpoint endpoints[] = {
           .waits_for = (waits_),                                                                                       \
           .scope = SCOPE_##scope_,                                                                                     \
           .traits = (traits_),                                                                                         \
+          .parameters = EVERY_ROUTE __VA_OPT__(| __VA_ARGS__),                                                         \
           .functions = &name##_endpoint },
         HTTP_ROUTES(ROW)
 #undef ROW

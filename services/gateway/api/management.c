@@ -1,24 +1,16 @@
 #include "api/management.h"
 
-#include <stdio.h>
 #include <time.h>
 
 #include "base/cleanup.h"
 #include "cluster/operation.h"
-#include "core/param_warnings.h"
 #include "feature_levels.h"
 #include "request/answers.h"
 
-bool management_check_params(exchange *ex, const char *const *allowed) {
-        const char *other = params_find_other(&ex->params, allowed);
-        char problem[PARAM_WARNING_BYTES];
-        if (ex->params.named.size > 0)
-                (void) snprintf(problem, sizeof problem, "this path belongs to no session: send it without one");
-        else if (other != NULL)
-                (void) snprintf(problem, sizeof problem, "this request does not take the parameter '%s'", other);
-        else if (!param_warnings_refuse(&ex->params, false, problem))
+bool management_check_session(exchange *ex) {
+        if (ex->params.named.size == 0)
                 return true;
-        api_refuse_invalid(ex, problem);
+        api_refuse_invalid(ex, "this path belongs to no session: send it without one");
         return false;
 }
 

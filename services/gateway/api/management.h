@@ -6,10 +6,8 @@
 
 #include "request/exchange.h"
 
-#define COMMON_PARAMS "timeout", "pretty", "min_index", "key_timeout", "redirect", "retries"
-
-/* allowed: ends with NULL. False: the request was refused. */
-bool management_check_params(exchange *ex, const char *const *allowed);
+/* Refuses a request to a session URL. False: it was refused. */
+bool management_check_session(exchange *ex);
 
 /* Refuses the request unless all members have OPERATOR_LEVEL. False: it was refused. */
 bool management_check_level(exchange *ex);

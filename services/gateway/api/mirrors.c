@@ -152,12 +152,11 @@ static void on_reported(exchange *ex, const roll *members) {
 }
 
 static void complete(exchange *ex) {
-        static const char *const allowed[] = { COMMON_PARAMS, NULL };
         const roll_question question = {
                 .topic = ROLL_OF_MIRRORS, .wait_us = REPLY_WAIT_US, .skips_unreachable = true, .on_rows = on_rows,
                 .first = 1, .last = ex->params.database_name.size > 0 ? ex->params.database : MIRRORS_EVERYWHERE,
         };
-        if (!management_check_params(ex, allowed))
+        if (!management_check_session(ex))
                 return;
         ex->on_free = on_free;
         roll_call_start(ex, question, on_reported);

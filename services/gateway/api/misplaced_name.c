@@ -2,34 +2,9 @@
 
 #include "catalog_names.h"
 #include "cluster/database_names.h"
-#include "core/param_warnings.h"
 #include "request/endpoint.h"
 #include "server/fields.h"
 #include "server/namespace.h"
-
-static bool is(rq_bytes text, const char *word) { return rq_bytes_equal(text, rq_bytes_text(word)); }
-
-/* "main" is SQLite's name for any database. A file name with an extension is no valid name. */
-static bool may_name_another(rq_bytes text) {
-        return database_name_read(text, &(database_name) {0}) && !database_name_is_default(text) && !is(text, "main");
-}
-
-/* Other values stay ignored: programs of version 0.3 may send any. */
-static bool is_in_parameter(const exchange *ex, rq_bytes names) {
-        const params *p = &ex->params;
-        const bool is_whole = endpoint_has(ex->endpoint, TRAIT_WHOLE_DATABASE);
-        if (catalog_names_have(names, p->misplaced_name) || (p->databases.size > 0 && is_whole))
-                return true;
-        if (p->unknown_count == 0 || !is_whole)
-                return false;
-        for (size_t i = 0; i < p->unknown_count; i++) {
-                const rq_bytes key = p->unknown[i], value = p->unknown_values[i];
-                if (!param_is_without_effect(key) && (catalog_names_have(names, key) ||
-                    catalog_names_have(names, value) || (is(key, "name") && may_name_another(value))))
-                        return true;
-        }
-        return p->misplaced_name.size > 0 && !is(p->misplaced_name, "main");
-}
 
 static bool is_in_path(const exchange *ex, rq_bytes names, rq_bytes path) {
         const endpoint *e = ex->endpoint;
@@ -67,9 +42,6 @@ static bool is_in_hosts(const gateway_config *config, rq_bytes names, const http
 static const char *find_problem(const exchange *ex, rq_bytes names, rq_bytes path) {
         const http_request *request = http_conn_request(ex->conn);
         const gateway_config *config = ex->gw->config;
-        if (is_in_parameter(ex, names))
-                return "nothing was done: a query parameter cannot select a database. Remove it, and use the base URL "
-                       "/databases/NAME/";
         if (is_in_path(ex, names, path))
                 return "nothing was done: the end of the path cannot select a database. Use the base URL "
                        "/databases/NAME/. If curl -T appended a file name, remove the URL's final slash";
@@ -82,7 +54,7 @@ static const char *find_problem(const exchange *ex, rq_bytes names, rq_bytes pat
 
 bool misplaced_name_check(exchange *ex, rq_bytes path) {
         const rq_bytes names = database_names_announced(ex->gw->names);
-        if (names.size == 0 && ex->params.unknown_count == 0 && path.size <= strlen(ex->endpoint->route.path))
+        if (names.size == 0)
                 return true;
         const endpoint_scope scope = ex->endpoint->scope;
         const bool has_data = scope == SCOPE_STATEMENTS || scope == SCOPE_DATABASE;

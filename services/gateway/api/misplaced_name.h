@@ -1,5 +1,5 @@
 /* Refuses a request that names a database where rq does not look for one, and would therefore reach another database:
- * in a query parameter, after the endpoint's path, or in a host name (docs/internals/databases.md#addressing). */
+ * after the endpoint's path, or in a host name (docs/internals/databases.md#addressing). */
 #ifndef RQ_GATEWAY_MISPLACED_NAME_H
 #define RQ_GATEWAY_MISPLACED_NAME_H
 

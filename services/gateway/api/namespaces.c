@@ -13,7 +13,6 @@
 #include "base/time_text.h"
 #include "cluster/lifecycle.h"
 #include "core/byte_size.h"
-#include "core/param_warnings.h"
 #include "request/endpoint.h"
 
 #define OPERATION(name) RQ__CATALOG_CHANGE__OPERATION__##name
@@ -82,7 +81,7 @@ static const char *read_member(const char *name, const json_t *value, lifecycle_
         return "is an option that rq does not have";
 }
 
-static const char *read_options(rq_bytes body, lifecycle_order *order, char room[static PARAM_WARNING_BYTES]) {
+static const char *read_options(rq_bytes body, lifecycle_order *order, char room[static PARAMS_PROBLEM_BYTES]) {
         const size_t flags = JSON_REJECT_DUPLICATES | JSON_DECODE_ANY;
         json_auto_t *options = body.size > 0 ? json_loadb((const char *) body.data, body.size, flags, NULL) : NULL;
         if (body.size > 0 && !json_is_object(options) && !json_is_null(options))
@@ -91,29 +90,24 @@ static const char *read_options(rq_bytes body, lifecycle_order *order, char room
                 const char *name = json_object_iter_key(at),
                            *problem = read_member(name, json_object_iter_value(at), order);
                 if (problem != NULL) {
-                        (void) snprintf(room, PARAM_WARNING_BYTES, "\"%.64s\" %s", name, problem);
+                        (void) snprintf(room, PARAMS_PROBLEM_BYTES, "\"%.64s\" %s", name, problem);
                         return room;
                 }
         }
         return NULL;
 }
 
-static const char *check_params(const params *p, char room[static PARAM_WARNING_BYTES]) {
-        static const char *const allowed[] = { "timeout", "min_index", "key_timeout", NULL };
-        if (p->named.size > 0 || params_find_other(p, allowed) != NULL)
-                return "this request takes no session, and no parameter but timeout";
-        return param_warnings_refuse(p, false, room) ? room : NULL;
-}
-
 static void complete(exchange *ex) {
         lifecycle_order order = { .is_namespace = true };
-        char room[PARAM_WARNING_BYTES];
+        char room[PARAMS_PROBLEM_BYTES];
         bool has_valid_names;
         if (!read_path(ex, &order, &has_valid_names)) {
                 refuse(ex, 404, ERROR_NOT_FOUND, "of libSQL's admin API, rq has only create, fork and delete");
                 return;
         }
-        const char *problem = has_valid_names ? check_params(&ex->params, room) : DATABASE_NAME_RULE;
+        const char *problem = !has_valid_names            ? DATABASE_NAME_RULE
+                              : ex->params.named.size > 0 ? "this request takes no session"
+                                                          : NULL;
         const rq_bytes selected = ex->params.database_name;
         const database_name *subject = order.operation == OPERATION(FORK) ? &order.source : &order.name;
         if (problem == NULL && selected.size > 0 && !rq_bytes_equal(selected, rq_bytes_text(subject->text)))

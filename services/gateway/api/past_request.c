@@ -8,7 +8,7 @@
 
 static const char *read_as_of(const endpoint *e, uint64_t now_us, params *p) {
         moment m;
-        if (!endpoint_has(e, TRAIT_TAKES_AS_OF) || p->has_branch)
+        if (!endpoint_takes(e, PARAM_AS_OF) || p->has_branch)
                 return "as_of applies only to /db/query, /db/backup and a new branch: past states are read-only";
         if (!moment_read(p->as_of, now_us, &m))
                 return "as_of must be the index of a request, a relative time such as -10m, or a time with a zone, "
@@ -31,7 +31,7 @@ static const char *read_path(unsigned method, rq_bytes rest, params *p) {
 }
 
 static const char *read_branch(const endpoint *e, const http_request *request, params *p) {
-        if (!endpoint_has(e, TRAIT_TAKES_BRANCH))
+        if (!endpoint_takes(e, PARAM_BRANCH))
                 return "branch applies only to /db/query, /db/execute, /db/request and /db/backup";
         p->branch_step = (e->route.needs & RQ_MAY_EXECUTE) != 0 ? BRANCH_WRITE : BRANCH_READ;
         if (p->queue || (p->branch_step == BRANCH_WRITE && request->idempotency_key.size > 0))

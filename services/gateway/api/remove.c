@@ -42,7 +42,7 @@ static void answer_done(exchange *ex) {
 /* Reads the id from a body that is exactly {"id": "..."}. Any other gets rqlite's 400 without a
  * word. False: the request was answered. */
 static bool read_id(exchange *ex, char id[static NODE_TEXT_BYTES]) {
-        json_t *body = json_loadb((const char *) ex->body.data, ex->body.size, JSON_DISABLE_EOF_CHECK, NULL);
+        json_t *body = json_loadb((const char *) ex->body.data, ex->body.size, JSON_REJECT_DUPLICATES, NULL);
         json_t *value = json_object_get(body, "id");
         const bool good = json_is_string(value) && json_object_size(body) == 1;
         const bool fits = json_string_length(value) > 0 && json_string_length(value) < NODE_TEXT_BYTES;

@@ -41,9 +41,8 @@ static const char *problem_of(const exchange *ex) {
 }
 
 static void complete(exchange *ex) {
-        static const char *const allowed[] = { "as_of", "force", COMMON_PARAMS, NULL };
         const params *p = &ex->params;
-        if (!management_check_params(ex, allowed) || !management_check_level(ex))
+        if (!management_check_session(ex) || !management_check_level(ex))
                 return;
         const char *problem = problem_of(ex);
         if (problem != NULL) {

@@ -4,7 +4,6 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
-#include "base/sql_scan.h"
 #include "messages/statement.h"
 #include "request/answers.h"
 #include "request/endpoint.h"
@@ -65,6 +64,10 @@ void sql_body_begin(exchange *ex, bool or_text) {
                 refuse_body(ex);
                 return;
         }
+        if (ex->params.has_q) {
+                api_refuse_invalid(ex, "a POST request has its SQL in the body: omit q, or use GET");
+                return;
+        }
         request->wanted = true;
         if (http->has_body)
                 rq_list_append(&ex->gw->arriving, &ex->arriving);
@@ -83,8 +86,10 @@ static bool charge(exchange *ex) {
 void sql_body_take(exchange *ex, rq_bytes piece) {
         gateway *gw = ex->gw;
         sql_body *request = exchange_own(ex);
-        if (!request->wanted)
+        if (!request->wanted) {
+                api_refuse_unwanted_body(ex, piece);
                 return;
+        }
         request->bytes += piece.size;
         if (request->bytes > gw->config->max_body_bytes) {
                 refuse_body(ex);
@@ -153,10 +158,6 @@ static bool parse_gathered(exchange *ex) {
         if (request->is_text && ex->body.size > 0 && ex->body.data[0] == '[')
                 warnings_add(ex->gw, ex->conn, "the body looks like JSON, but text/plain is read as SQL; send "
                                                "Content-Type: application/json");
-        size_t comment;
-        if (request->is_text && request->bytes <= PARSING_LOOP_BYTES_MAX &&
-            sql_scan_find_cr_comment(rq_buf_bytes(&ex->body), &comment))
-                warnings_add(ex->gw, ex->conn, SQL_SCAN_CR_COMMENT_TEXT);
         large_body *large = request->bytes > PARSING_LOOP_BYTES_MAX ? malloc(sizeof *large) : NULL;
         if (large == NULL) {
                 parse(request->parser, rq_buf_bytes(&ex->body), request->is_text);

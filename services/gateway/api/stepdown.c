@@ -10,20 +10,18 @@
 
 enum { PACKED_BYTES_MAX = NODE_TEXT_BYTES + 32 };
 
-/* Reads which node is to lead, if the body names one. False: the request was answered. The body
- * counts only with exactly this type and a length: rqlite's rule. */
+/* Reads which node is to lead, if the body names one. False: the request was answered. */
 static bool read_target(exchange *ex, char target[static NODE_TEXT_BYTES]) {
-        const http_request *request = http_conn_request(ex->conn);
         json_error_t error;
         char text[256];
 
         target[0] = '\0';
-        if (!rq_bytes_equal(request->content_type, rq_bytes_text("application/json")) || !request->has_length ||
-            request->content_length == 0)
+        if (ex->body.size == 0)
                 return true;
-        json_t *body = json_loadb((const char *) ex->body.data, ex->body.size, JSON_DISABLE_EOF_CHECK, &error);
+        json_t *body = json_loadb((const char *) ex->body.data, ex->body.size, JSON_REJECT_DUPLICATES, &error);
         json_t *id = json_object_get(body, "id");
-        bool good = json_is_object(body) && (id == NULL || json_is_string(id) || json_is_null(id));
+        bool good = json_is_object(body) && (id == NULL || json_is_string(id) || json_is_null(id)) &&
+                    json_object_size(body) == (id != NULL);
         bool fits = json_string_length(id) < NODE_TEXT_BYTES;
         if (good && fits) {
                 (void) snprintf(target, NODE_TEXT_BYTES, "%s", json_is_string(id) ? json_string_value(id) : "");
@@ -31,7 +29,7 @@ static bool read_target(exchange *ex, char target[static NODE_TEXT_BYTES]) {
                 api_refuse(ex, 500, ERROR_NOT_FOUND, "stepdown: node not found in cluster");
         } else {
                 (void) snprintf(text, sizeof text, "invalid JSON: %s",
-                                body == NULL ? error.text : "want an object with \"id\" as a string");
+                                body == NULL ? error.text : "want an object with only \"id\", as a string");
                 api_refuse_invalid(ex, text);
         }
         json_decref(body);

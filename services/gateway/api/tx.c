@@ -69,12 +69,22 @@ static bool has_statements(const tx_request *request) {
         return request->command == ON_BEGIN || request->command == ON_STATEMENT;
 }
 
+static sql_begin_mode mode_of(const params *p) {
+        return p->exclusive    ? SQL_BEGINS_EXCLUSIVE
+               : p->concurrent ? SQL_BEGINS_CONCURRENT
+               : p->write      ? SQL_BEGINS_IMMEDIATE
+                               : SQL_BEGINS_DEFERRED;
+}
+
 static void begin(exchange *ex) {
         tx_request *request = exchange_own(ex);
         if (ex->params.named.size > 0)
                 api_refuse(ex, 404, ERROR_NOT_FOUND, "this URL is a session: send BEGIN to its /db/request");
         else if (!understand(ex, request))
                 api_refuse(ex, 404, ERROR_NOT_FOUND, "no such path: POST /db/tx begins a transaction, and names it");
+        else if (request->command != ON_BEGIN && mode_of(&ex->params) != SQL_BEGINS_DEFERRED)
+                api_refuse_invalid(ex, "write, concurrent and exclusive apply only to the request that begins a "
+                                       "transaction");
         else if (has_statements(request))
                 sql_body_begin(ex, true);
 }
@@ -148,13 +158,6 @@ static void on_free(exchange *ex) {
         session_work_done(&step->work);
         rq_buf_done(&step->response);
         free(step);
-}
-
-static sql_begin_mode mode_of(const params *p) {
-        return p->exclusive    ? SQL_BEGINS_EXCLUSIVE
-               : p->concurrent ? SQL_BEGINS_CONCURRENT
-               : p->write      ? SQL_BEGINS_IMMEDIATE
-                               : SQL_BEGINS_DEFERRED;
 }
 
 static void start(exchange *ex, session_phase phase) {

@@ -140,8 +140,7 @@ static void on_listed(exchange *ex, const failure_answer *refusal, const databas
 }
 
 static void complete(exchange *ex) {
-        static const char *const allowed[] = { COMMON_PARAMS, NULL };
-        if (management_check_params(ex, allowed))
+        if (management_check_session(ex))
                 catalog_read_granted(ex, ex->params.database != DEFAULT_DATABASE ? ex->database_name.text : "",
                                      READ_LINEARIZABLE, on_listed);
 }

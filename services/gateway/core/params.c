@@ -1,91 +1,102 @@
 #include "core/params.h"
 
 #include <stdio.h>
-#include <strings.h>
 
+#include "base/assert.h"
 #include "base/duration.h"
-#include "core/database_path.h"
 #include "core/percent.h"
 #include "server/fields.h"
 
-typedef enum kind { FLAG, TEXT, DURATION, INTEGER, INDEX } kind;
+typedef enum kind { FLAG, TEXT, FILLED /* text that must not be empty */, DURATION, INTEGER, INDEX, UNUSED } kind;
 
-/* The parameters, in the order in which complaints are made, which is rqlite's. `present`: the
- * offset of a bool, or -1. */
+/* `present`: the offset of a bool, or 0. */
 static const struct param {
         const char *name;
         kind kind;
-        int value, present;
-} table[] = {
-#define FIELD(name) (int) offsetof(params, name)
-        { "timeout", DURATION, FIELD(timeout_ns), FIELD(has_timeout) },
-        { "freshness", DURATION, FIELD(freshness_ns), FIELD(has_freshness) },
-        { "db_timeout", DURATION, FIELD(db_timeout_ns), -1 },
-        { "linearizable_timeout", DURATION, FIELD(linearizable_timeout_ns), FIELD(has_linearizable_timeout) },
-        { "key_timeout", DURATION, FIELD(key_timeout_ns), -1 },
-        { "retries", INTEGER, FIELD(retries), -1 },
-        { "trailing_logs", INTEGER, FIELD(trailing_logs), -1 },
-        { "min_index", INDEX, FIELD(min_index), -1 },
-        { "q", TEXT, FIELD(q), FIELD(has_q) },
-        { "level", TEXT, FIELD(level), -1 },
-        { "key", TEXT, FIELD(key), FIELD(has_key) },
-        { "ver", TEXT, FIELD(ver), -1 },
-        { "session", TEXT, FIELD(session), FIELD(has_session) },
-        { "fmt", TEXT, FIELD(fmt), -1 },
-        { "tables", TEXT, FIELD(tables), -1 },
-        { "databases", TEXT, FIELD(databases), FIELD(has_databases) },
-        { "encoding", TEXT, FIELD(encoding), -1 },
-        { "table", TEXT, FIELD(table), -1 },
-        { "separator", TEXT, FIELD(separator), -1 },
-        { "header", TEXT, FIELD(header), -1 },
-        { "decimal", TEXT, FIELD(decimal), -1 },
-        { "numbers", TEXT, FIELD(numbers), -1 },
-        { "escape", TEXT, FIELD(escape), -1 },
-        { "null", TEXT, FIELD(null), FIELD(has_null) },
-        { "on-error", TEXT, FIELD(on_error), -1 },
-        { "ask", TEXT, FIELD(ask), -1 },
-        { "preview", TEXT, FIELD(preview), -1 },
-        { "for", TEXT, FIELD(reader), -1 },
-        { "from", TEXT, FIELD(from), -1 },
-        { "to", TEXT, FIELD(to), -1 },
-        { "as_of", TEXT, FIELD(as_of), FIELD(has_as_of) },
-        { "branch", TEXT, FIELD(branch), FIELD(has_branch) },
-        { "once", FLAG, FIELD(once), -1 },
-        { "row_ids_only", FLAG, FIELD(row_ids_only), -1 },
-        { "pretty", FLAG, FIELD(pretty), -1 },
-        { "timings", FLAG, FIELD(timings), -1 },
-        { "transaction", FLAG, FIELD(transaction), -1 },
-        { "associative", FLAG, FIELD(associative), -1 },
-        { "blob_array", FLAG, FIELD(blob_array), -1 },
-        { "typed", FLAG, FIELD(typed), -1 },
-        { "qualify_columns", FLAG, FIELD(qualify_columns), -1 },
-        { "raft_index", FLAG, FIELD(raft_index), -1 },
-        { "token", FLAG, FIELD(token), -1 },
-        { "freshness_strict", FLAG, FIELD(freshness_strict), -1 },
-        { "noleader", FLAG, FIELD(noleader), -1 },
-        { "local", FLAG, FIELD(local), -1 },
-        { "noprobe", FLAG, FIELD(noprobe), -1 },
-        { "queue", FLAG, FIELD(queue), -1 },
-        { "wait", FLAG, FIELD(wait), -1 },
-        { "write", FLAG, FIELD(write), -1 },
-        { "concurrent", FLAG, FIELD(concurrent), -1 },
-        { "exclusive", FLAG, FIELD(exclusive), -1 },
-        { "force", FLAG, FIELD(force), -1 },
-        { "redirect", FLAG, FIELD(redirect), -1 },
-        { "sync", FLAG, FIELD(sync), -1 },
-        { "nonvoters", FLAG, FIELD(nonvoters), -1 },
-        { "vacuum", FLAG, FIELD(vacuum), -1 },
-        { "compress", FLAG, FIELD(compress), -1 },
-        { "only", FLAG, FIELD(only), -1 },
-        { "strict", FLAG, FIELD(strict), -1 },
-        { "plan", FLAG, FIELD(plan), -1 },
-        { "complete", FLAG, FIELD(complete), -1 },
-        { "preserve_row_ids", TEXT, FIELD(preserve_row_ids), -1 },
-        { "mirror", TEXT, FIELD(mirror), -1 },
-#undef FIELD
+        size_t value, present;
+} table[PARAM_COUNT] = {
+#define AT(member) offsetof(params, member)
+        [PARAM_TIMEOUT] = { "timeout", DURATION, AT(timeout_ns), AT(has_timeout) },
+        [PARAM_FRESHNESS] = { "freshness", DURATION, AT(freshness_ns), AT(has_freshness) },
+        [PARAM_DB_TIMEOUT] = { "db_timeout", DURATION, AT(db_timeout_ns) },
+        [PARAM_LINEARIZABLE_TIMEOUT] = { "linearizable_timeout", DURATION, AT(linearizable_timeout_ns),
+                                         AT(has_linearizable_timeout) },
+        [PARAM_KEY_TIMEOUT] = { "key_timeout", DURATION, AT(key_timeout_ns) },
+        [PARAM_RETRIES] = { "retries", INTEGER, AT(retries) },
+        [PARAM_TRAILING_LOGS] = { "trailing_logs", INTEGER, AT(trailing_logs) },
+        [PARAM_MIN_INDEX] = { "min_index", INDEX, AT(min_index) },
+        [PARAM_Q] = { "q", TEXT, AT(q), AT(has_q) },
+        [PARAM_LEVEL] = { "level", TEXT, AT(level) },
+        [PARAM_KEY] = { "key", TEXT, AT(key), AT(has_key) },
+        [PARAM_VER] = { "ver", TEXT, AT(ver) },
+        [PARAM_SESSION] = { "session", TEXT, AT(session), AT(has_session) },
+        [PARAM_FMT] = { "fmt", TEXT, AT(fmt) },
+        [PARAM_TABLES] = { "tables", FILLED, AT(tables) },
+        [PARAM_DATABASES] = { "databases", TEXT, AT(databases), AT(has_databases) },
+        [PARAM_ENCODING] = { "encoding", TEXT, AT(encoding) },
+        [PARAM_TABLE] = { "table", FILLED, AT(table) },
+        [PARAM_SEPARATOR] = { "separator", TEXT, AT(separator) },
+        [PARAM_HEADER] = { "header", TEXT, AT(header) },
+        [PARAM_DECIMAL] = { "decimal", TEXT, AT(decimal) },
+        [PARAM_NUMBERS] = { "numbers", TEXT, AT(numbers) },
+        [PARAM_ESCAPE] = { "escape", TEXT, AT(escape) },
+        [PARAM_NULL] = { "null", TEXT, AT(null), AT(has_null) },
+        [PARAM_ON_ERROR] = { "on-error", TEXT, AT(on_error) },
+        [PARAM_ASK] = { "ask", TEXT, AT(ask) },
+        [PARAM_PREVIEW] = { "preview", TEXT, AT(preview) },
+        [PARAM_FOR] = { "for", TEXT, AT(reader) },
+        [PARAM_FROM] = { "from", TEXT, AT(from) },
+        [PARAM_TO] = { "to", FILLED, AT(to) },
+        [PARAM_AS_OF] = { "as_of", TEXT, AT(as_of), AT(has_as_of) },
+        [PARAM_BRANCH] = { "branch", TEXT, AT(branch), AT(has_branch) },
+        [PARAM_ONCE] = { "once", FLAG, AT(once) },
+        [PARAM_ROW_IDS_ONLY] = { "row_ids_only", FLAG, AT(row_ids_only) },
+        [PARAM_PRETTY] = { "pretty", FLAG, AT(pretty) },
+        [PARAM_TIMINGS] = { "timings", FLAG, AT(timings) },
+        [PARAM_TRANSACTION] = { "transaction", FLAG, AT(transaction) },
+        [PARAM_ATOMIC] = { "atomic", FLAG, AT(atomic) },
+        [PARAM_ASSOCIATIVE] = { "associative", FLAG, AT(associative) },
+        [PARAM_BLOB_ARRAY] = { "blob_array", FLAG, AT(blob_array) },
+        [PARAM_TYPED] = { "typed", FLAG, AT(typed) },
+        [PARAM_QUALIFY_COLUMNS] = { "qualify_columns", FLAG, AT(qualify_columns) },
+        [PARAM_RAFT_INDEX] = { "raft_index", FLAG, AT(raft_index) },
+        [PARAM_TOKEN] = { "token", FLAG, AT(token) },
+        [PARAM_FRESHNESS_STRICT] = { "freshness_strict", FLAG, AT(freshness_strict) },
+        [PARAM_NOLEADER] = { "noleader", FLAG, AT(noleader) },
+        [PARAM_LOCAL] = { "local", FLAG, AT(local) },
+        [PARAM_NOPROBE] = { "noprobe", FLAG, AT(noprobe) },
+        [PARAM_QUEUE] = { "queue", FLAG, AT(queue) },
+        [PARAM_WAIT] = { "wait", FLAG, AT(wait) },
+        [PARAM_WRITE] = { "write", FLAG, AT(write) },
+        [PARAM_CONCURRENT] = { "concurrent", FLAG, AT(concurrent) },
+        [PARAM_EXCLUSIVE] = { "exclusive", FLAG, AT(exclusive) },
+        [PARAM_FORCE] = { "force", FLAG, AT(force) },
+        [PARAM_REDIRECT] = { "redirect", FLAG, AT(redirect) },
+        [PARAM_SYNC] = { "sync", FLAG, AT(sync) },
+        [PARAM_NONVOTERS] = { "nonvoters", FLAG, AT(nonvoters) },
+        [PARAM_VACUUM] = { "vacuum", FLAG, AT(vacuum) },
+        [PARAM_COMPRESS] = { "compress", FLAG, AT(compress) },
+        [PARAM_ONLY] = { "only", FLAG, AT(only) },
+        [PARAM_STRICT] = { "strict", FLAG, AT(strict) },
+        [PARAM_PLAN] = { "plan", FLAG, AT(plan) },
+        [PARAM_COMPLETE] = { "complete", FLAG, AT(complete) },
+        [PARAM_PRESERVE_ROW_IDS] = { "preserve_row_ids", FLAG, AT(preserve_row_ids) },
+        [PARAM_MIRROR] = { "mirror", TEXT, AT(mirror) },
+        /* rqlite's clients send these. They need no effect here. */
+        [PARAM_ERRORS] = { "errors", UNUSED },
+        [PARAM_NOPARSE] = { "noparse", UNUSED },
+        [PARAM_NORWRANDOM] = { "norwrandom", UNUSED },
+        [PARAM_NORWTIME] = { "norwtime", UNUSED },
+        [PARAM_BYPASS] = { "bypass", UNUSED },
+        [PARAM_CHUNK_KB] = { "chunk_kb", UNUSED },
+        [PARAM_JS_OPTION] = { "q[", UNUSED }, /* a prefix: status() of rqlite-js sends q[useLeader] and the like */
+#undef AT
 };
 
-enum { EPOCH_DIGITS = 16, TABLE_COUNT = sizeof table / sizeof table[0] };
+static_assert(PARAM_COUNT <= 128, "a param_set has a bit for each");
+static_assert(offsetof(params, given) == 0, "no bool has the offset 0");
+
+enum { EPOCH_DIGITS = 16 };
 
 uint32_t params_key_seconds(const params *p) {
         const int64_t second_ns = 1000000000, most_s = 24 * 3600;
@@ -103,33 +114,18 @@ void params_use_read_default(params *p) {
         }
 }
 
-const char *params_name_at(size_t index) { return index < TABLE_COUNT ? table[index].name : NULL; }
+const char *param_name(param_id id) { return table[id].name; }
 
-const char *params_find_other(const params *p, const char *const *names) {
-        for (uint64_t rest = p->given; rest != 0; rest &= rest - 1) {
-                const char *given = table[__builtin_ctzll(rest)].name, *const *name = names;
-                while (*name != NULL && strcmp(*name, given) != 0)
-                        name++;
-                if (*name == NULL)
-                        return given;
-        }
-        return NULL;
+bool params_is_off(const params *p, param_id flag) {
+        rq_assert(table[flag].kind == FLAG);
+        return params_has(p, flag) && !*(const bool *) (const void *) ((const char *) p + table[flag].value);
 }
 
-bool params_key_means_database(rq_bytes key) {
-        static const char *const keys[] = { "database", "database_name", "database-name", "databasename", "db",
-                                            "db_name", "db-name", "dbname", "namespace", "x-namespace", "ns" };
-        for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
-                if (field_equals_ignoring_case(key, rq_bytes_text(keys[i])))
-                        return true;
-        return false;
-}
-
-static size_t find_param(rq_bytes name) {
-        size_t i = 0;
-        while (i < TABLE_COUNT && !rq_bytes_equal(name, rq_bytes_text(table[i].name)))
-                i++;
-        return i;
+static param_id find_param(rq_bytes name) {
+        param_id id = 0;
+        while (id < PARAM_COUNT && !rq_bytes_equal(name, rq_bytes_text(table[id].name)))
+                id++;
+        return id == PARAM_COUNT && name.size > 2 && memcmp(name.data, "q[", 2) == 0 ? PARAM_JS_OPTION : id;
 }
 
 /* Complains as in: invalid URL escape "%zz". The escape is quoted as Go quotes a string. */
@@ -143,26 +139,25 @@ static void complain_escape(rq_bytes text, size_t at, char problem[static PARAMS
         (void) snprintf(problem + used, PARAMS_PROBLEM_BYTES - used, "\"");
 }
 
-static void take_pair(rq_bytes key, rq_bytes value, rq_bytes values[static TABLE_COUNT], uint64_t *seen, params *out) {
-        const size_t i = find_param(key);
-        if (i == TABLE_COUNT) {
-                if (out->unknown_count < PARAMS_UNKNOWN_MAX) {
-                        out->unknown_values[out->unknown_count] = value;
-                        out->unknown[out->unknown_count++] = key;
-                }
-                if (value.size > 0 && params_key_means_database(key) && !database_name_is_default(value) &&
-                    (out->misplaced_name.size == 0 || !rq_bytes_equal(value, rq_bytes_text("main"))))
-                        out->misplaced_name = value;
-        } else if ((*seen & UINT64_C(1) << i) == 0) {
-                *seen |= UINT64_C(1) << i;
-                values[i] = value;
-        } else if (table[i].kind != FLAG && !rq_bytes_equal(values[i], value)) {
-                out->repeated = table[i].name;
+static bool agree(kind k, rq_bytes a, rq_bytes b) {
+        return k == UNUSED || rq_bytes_equal(a, b) || (k == FLAG && field_flag(a) == field_flag(b));
+}
+
+static void take_pair(rq_bytes key, rq_bytes value, rq_bytes values[static PARAM_COUNT], params *out) {
+        const param_id id = find_param(key);
+        if (id == PARAM_COUNT) {
+                if (out->unknown.data == NULL)
+                        out->unknown = key;
+        } else if (!params_has(out, id)) {
+                out->given |= PARAM_BIT(id);
+                values[id] = value;
+        } else if (!agree(table[id].kind, values[id], value)) {
+                out->repeated = table[id].name;
         }
 }
 
 /* Takes one "key=value", "key" or "". False: problem is set. */
-static bool split_pair(char *pair, size_t size, rq_bytes values[static TABLE_COUNT], uint64_t *seen, params *out,
+static bool split_pair(char *pair, size_t size, rq_bytes values[static PARAM_COUNT], params *out,
                        char problem[static PARAMS_PROBLEM_BYTES]) {
         const char *equals = memchr(pair, '=', size);
         size_t key_size = equals != NULL ? (size_t) (equals - pair) : size;
@@ -175,7 +170,7 @@ static bool split_pair(char *pair, size_t size, rq_bytes values[static TABLE_COU
         if (percent_decode(pair, &key_size, true, &bad)) {
                 raw = rq_bytes_of(value, value_size);
                 if (percent_decode(value, &value_size, true, &bad)) {
-                        take_pair(rq_bytes_of(pair, key_size), rq_bytes_of(value, value_size), values, seen, out);
+                        take_pair(rq_bytes_of(pair, key_size), rq_bytes_of(value, value_size), values, out);
                         return true;
                 }
         }
@@ -220,33 +215,28 @@ static bool read_index(rq_bytes text, params *out, int64_t *ret_index) {
         return read_integer(text, ret_index) && *ret_index >= 0;
 }
 
-/* Other flags are not checked: rqlite's JDBC driver sends wait=false and freshness_strict=false with each request. */
-static bool changes_a_write(const struct param *flag) {
-        return flag->value == (int) offsetof(params, transaction) || flag->value == (int) offsetof(params, queue) ||
-               flag->value == (int) offsetof(params, write) || flag->value == (int) offsetof(params, concurrent) ||
-               flag->value == (int) offsetof(params, exclusive) || flag->value == (int) offsetof(params, force);
-}
-
-static bool means_off(rq_bytes text) {
-        static const char *const words[] = { "false", "0", "no", "off" };
-        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-                if (text.size == strlen(words[i]) && strncasecmp((const char *) text.data, words[i], text.size) == 0)
-                        return true;
-        return false;
-}
-
 static bool read_value(const struct param *p, rq_bytes text, params *out, char problem[static PARAMS_PROBLEM_BYTES]) {
         char *base = (char *) out;
         int64_t number;
 
-        if (p->present >= 0)
+        if (p->present != 0)
                 *(bool *) (void *) (base + p->present) = true;
         switch (p->kind) {
-        case FLAG:
-                if (changes_a_write(p) && means_off(text))
-                        out->denied_flag = p->name;
-                *(bool *) (void *) (base + p->value) = true;
+        case UNUSED:
                 return true;
+        case FLAG:
+                *(bool *) (void *) (base + p->value) = field_flag(text) == FLAG_ON;
+                if (field_flag(text) != FLAG_INVALID)
+                        return true;
+                (void) snprintf(problem, PARAMS_PROBLEM_BYTES, "%s must be true or false", p->name);
+                return false;
+        case FILLED:
+                if (text.size == 0) {
+                        (void) snprintf(problem, PARAMS_PROBLEM_BYTES, "%s is empty: give it a value, or omit it",
+                                        p->name);
+                        return false;
+                }
+                [[fallthrough]];
         case TEXT:
                 *(rq_bytes *) (void *) (base + p->value) = text;
                 return true;
@@ -267,23 +257,15 @@ static bool read_value(const struct param *p, rq_bytes text, params *out, char p
         return false;
 }
 
-static bool is_given(uint64_t seen, size_t offset) {
-        while (seen != 0 && table[__builtin_ctzll(seen)].value != (int) offset)
-                seen &= seen - 1;
-        return seen != 0;
-}
-
 rq_err params_parse(char *query, size_t size, params *ret_params, char problem[static PARAMS_PROBLEM_BYTES]) {
         params out = {0};
-        rq_bytes values[TABLE_COUNT];
-        uint64_t seen = 0;
+        rq_bytes values[PARAM_COUNT];
         bool good = true;
 
         if (size == 0) {
                 *ret_params = out;
                 return RQ_OK;
         }
-        _Static_assert(TABLE_COUNT <= 64, "seen has a bit for each");
         for (size_t at = 0; at < size;) {
                 char *pair = query + at;
                 const char *end = memchr(pair, '&', size - at);
@@ -296,17 +278,18 @@ rq_err params_parse(char *query, size_t size, params *ret_params, char problem[s
                         return RQ_EINVAL;
                 }
                 char ignored[PARAMS_PROBLEM_BYTES];
-                good &= split_pair(pair, pair_size, values, &seen, &out, good ? problem : ignored);
+                good &= split_pair(pair, pair_size, values, &out, good ? problem : ignored);
         }
         if (!good)
                 return RQ_EINVAL;
 
-        if (is_given(seen, offsetof(params, freshness_strict)) && !is_given(seen, offsetof(params, freshness_ns))) {
+        if (params_has(&out, PARAM_FRESHNESS_STRICT) && field_flag(values[PARAM_FRESHNESS_STRICT]) != FLAG_OFF &&
+            !params_has(&out, PARAM_FRESHNESS)) {
                 (void) snprintf(problem, PARAMS_PROBLEM_BYTES, "freshness_strict requires freshness");
                 return RQ_EINVAL;
         }
-        for (out.given = seen; seen != 0; seen &= seen - 1)
-                if (!read_value(&table[__builtin_ctzll(seen)], values[__builtin_ctzll(seen)], &out, problem))
+        for (param_set rest = out.given; rest != 0; rest &= rest - 1)
+                if (!read_value(&table[param_set_first(rest)], values[param_set_first(rest)], &out, problem))
                         return RQ_EINVAL;
         if (out.has_q && out.q.size == 0) {
                 (void) snprintf(problem, PARAMS_PROBLEM_BYTES, "query parameter not set");

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/hex.h"
+#include "base/sql_scan.h"
 #include "base/utf8.h"
 #include "core/short_real.h"
 #include "core/sql_hint.h"
@@ -36,7 +37,7 @@ typedef enum place {
 } place;
 
 /* A named parameter of the object being read. */
-typedef struct named { uint64_t hash; size_t at, size, name_size; bool dropped; } named;
+typedef struct named { uint64_t hash; size_t at, name_size; } named;
 
 struct json_body {
         json_reader reader;
@@ -44,10 +45,10 @@ struct json_body {
         rq_buf *out;
 
         place place, before_bytes;
-        size_t statement_start, object_start;
+        size_t statement_start;
         uint32_t elements;             /* of the statement, so far */
         uint32_t values;               /* statements and parameters, of the body */
-        bool complete;                 /* the array is closed: the rest is ignored */
+        bool complete;                 /* the array is closed: only blanks may follow */
         rq_err err;
 
         json_body_result result;
@@ -218,7 +219,6 @@ static rq_err remember_named(json_body *b, size_t at) {
         b->named[b->named_count++] = (named) {
                 .hash = hash_name(rq_buf_bytes(&b->name)),
                 .at = at,
-                .size = b->out->size - at,
                 .name_size = b->name.size,
         };
         return RQ_OK;
@@ -240,17 +240,12 @@ static int put_value(json_body *b, const value *v) {
         return 1;
 }
 
-/* --- the same key twice in an object: the last one counts ------------------- */
+/* --- the same key twice in an object ---------------------------------------- */
 
 static int by_hash_and_place(const void *a, const void *b) {
         const named *x = a, *y = b;
         if (x->hash != y->hash)
                 return x->hash < y->hash ? -1 : 1;
-        return x->at < y->at ? -1 : x->at > y->at;
-}
-
-static int by_place(const void *a, const void *b) {
-        const named *x = a, *y = b;
         return x->at < y->at ? -1 : x->at > y->at;
 }
 
@@ -274,31 +269,25 @@ static bool same_name(const json_body *b, const named *x, const named *y) {
         return x->name_size == 0 || memcmp(names[0], names[1], x->name_size) == 0;
 }
 
-static void drop_marked(json_body *b) {
-        size_t to = b->object_start;
-        qsort(b->named, b->named_count, sizeof *b->named, by_place);
+static bool repeats_a_name(json_body *b) {
+        if (b->named_count > FEW_KEYS)
+                qsort(b->named, b->named_count, sizeof *b->named, by_hash_and_place);
         for (size_t i = 0; i < b->named_count; i++) {
-                if (b->named[i].dropped)
-                        continue;
-                memmove(b->out->data + to, b->out->data + b->named[i].at, b->named[i].size);
-                to += b->named[i].size;
+                const size_t end = b->named_count > FEW_KEYS && i + 2 < b->named_count ? i + 2 : b->named_count;
+                for (size_t j = i + 1; j < end; j++)
+                        if (same_name(b, &b->named[i], &b->named[j]))
+                                return true;
         }
-        b->out->size = to;
+        return false;
 }
 
-static void end_object(json_body *b) {
-        bool any = false;
-        if (b->named_count <= FEW_KEYS) {
-                for (size_t i = 0; i < b->named_count; i++)
-                        for (size_t j = i + 1; j < b->named_count && !b->named[i].dropped; j++)
-                                any |= b->named[i].dropped = same_name(b, &b->named[i], &b->named[j]);
-        } else {
-                qsort(b->named, b->named_count, sizeof *b->named, by_hash_and_place);
-                for (size_t i = 0; i + 1 < b->named_count; i++)
-                        any |= b->named[i].dropped = same_name(b, &b->named[i], &b->named[i + 1]);
-        }
-        if (any)
-                drop_marked(b);
+static int wrong_repetition(json_body *b) {
+        char text[JSON_BODY_PROBLEM_BYTES];
+        (void) snprintf(text, sizeof text, INVALID_REQUEST ": line %llu, column %llu: the object that ends here has "
+                                           "two values with the same name",
+                        (unsigned long long) b->reader.line,
+                        (unsigned long long) (b->reader.token_at - b->reader.line_at + 1));
+        return wrong(b, text);
 }
 
 /* --- callbacks of the parser: 0 stops it ------------------------------------ */
@@ -447,7 +436,6 @@ static int on_open_object(void *arg) {
         if (b->place == IN_STATEMENT && b->elements > 0 && b->pending[0] == '\0') {
                 b->place = IN_OBJECT;
                 b->named_count = 0;
-                b->object_start = b->out->size;
                 return 1;
         }
         if (b->place == IN_OBJECT && b->pending[0] == '\0')
@@ -481,8 +469,8 @@ static int on_close_object(void *arg) {
         json_body *b = arg;
         if (b->place == IN_OBJECT && b->reader.depth == 2) {
                 b->place = IN_STATEMENT;
-                if (b->pending[0] == '\0')
-                        end_object(b);
+                if (b->pending[0] == '\0' && repeats_a_name(b))
+                        return wrong_repetition(b);
         }
         return 1;
 }
@@ -603,6 +591,8 @@ rq_err json_body_of_text(rq_bytes sql, rq_buf *out, json_body_result *ret_result
 void json_body_take_text(json_body *b, rq_bytes sql) {
         b->complete = true;
         b->err = json_body_of_text(sql, b->out, &b->result);
+        if (sql_scan_find_cr_comment(sql, &(size_t) {0}))
+                (void) stop(b, SQL_SCAN_CR_COMMENT_TEXT);
 }
 
 bool json_body_is_heavy(const json_body *b) {
@@ -613,9 +603,17 @@ bool json_body_is_heavy(const json_body *b) {
 
 void json_body_move(json_body *b, rq_buf *out) { b->out = out; }
 
+static void check_rest(json_body *b, rq_bytes rest) {
+        for (size_t i = 0; i < rest.size && b->result.problem[0] == '\0'; i++)
+                if (!is_blank(rest.data[i]))
+                        (void) stop(b, INVALID_JSON ": text follows the list of statements. Put them all in one list");
+}
+
 rq_err json_body_feed(json_body *b, rq_bytes piece) {
         if (b->mark_bytes < MARK_BYTES)
                 piece = skip_mark(b, piece);
+        if (b->complete)
+                check_rest(b, piece);
         if (is_over(b))
                 return b->err;
         json_reader_state state;
@@ -624,6 +622,10 @@ rq_err json_body_feed(json_body *b, rq_bytes piece) {
                 (void) fail(b, r);
         else if (state == JSON_READER_BAD)
                 stop_invalid(b);
+        if (b->complete) { /* the reader has stopped at the bracket */
+                const size_t used = (size_t) (b->reader.token_at - b->reader.at) + 1;
+                check_rest(b, rq_bytes_of(piece.data + used, piece.size - used));
+        }
         return b->err;
 }
 

@@ -9,6 +9,7 @@
 #include "request/holding.h"
 #include "request/reasons.h"
 #include "request/tally.h"
+#include "server/fields.h"
 
 enum { HELD_BYTES_MIN = 256 * 1024 };
 
@@ -117,4 +118,10 @@ void api_refuse_failed(exchange *ex, const failure_answer *answer) {
                                  .retry_after_s = answer->retry_after_s, .authenticate = answer->status == 401 };
         reason_add_for(ex->conn, answer->error, answer->text);
         api_respond(ex, &head, rq_bytes_text(answer->text), rq_bytes_text(answer->json ? "" : "\n"));
+}
+
+void api_refuse_unwanted_body(exchange *ex, rq_bytes piece) {
+        if (field_trim_any(piece, " \t\r\n{}[]").size > 0)
+                api_refuse_invalid(ex, "nothing was done: this request takes no body. Put its parameters in the URL, "
+                                       "and send SQL with a POST request for statements");
 }

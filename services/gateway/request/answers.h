@@ -30,4 +30,8 @@ void api_refuse_failed(exchange *ex, const failure_answer *answer);
 
 void api_on_sent(void *arg, void *note); /* of http_handlers */
 
+/* For a request that takes no body. It refuses this part of one, unless that has only blanks and brackets: some clients
+ * send {} or [] with every POST. */
+void api_refuse_unwanted_body(exchange *ex, rq_bytes piece);
+
 #endif

@@ -27,7 +27,7 @@ typedef struct endpoint_functions {
 } endpoint_functions;
 
 /* The body that a row takes: its limit in bytes, or one of these. */
-#define BODY_NONE       UINT64_C(0)        /* what comes is ignored */
+#define BODY_NONE       UINT64_C(0)        /* a body with any content is refused */
 /* SQL, up to -max-body-size. Refused while too many requests are in work (-max-inflight). */
 #define BODY_SQL (UINT64_MAX - 1)
 #define BODY_ANY   UINT64_MAX
@@ -49,11 +49,8 @@ typedef enum endpoint_scope {
 
 typedef enum endpoint_trait {
         TRAIT_ONLY_READS        = 1 << 0, /* whatever the method */
-        TRAIT_TAKES_AS_OF       = 1 << 1,
-        TRAIT_TAKES_BRANCH      = 1 << 2,
-        TRAIT_WHOLE_DATABASE    = 1 << 3, /* replaces, copies or configures one, so a mistyped name is refused too */
-        TRAIT_IGNORES_FILE_NAME = 1 << 4, /* as in rqlite: curl -T and -O append one to the path */
-        TRAIT_FREES             = 1 << 5, /* ends a session, branch or request, so it is admitted above the limits */
+        TRAIT_IGNORES_FILE_NAME = 1 << 1, /* as in rqlite: curl -T and -O append one to the path */
+        TRAIT_FREES             = 1 << 2, /* ends a session, branch or request, so it is admitted above the limits */
 } endpoint_trait;
 
 struct endpoint {
@@ -63,10 +60,13 @@ struct endpoint {
         unsigned waits_for;       /* whose documents must have come before complete() is called: documents.h */
         endpoint_scope scope;
         unsigned traits;
+        param_set parameters;     /* dispatch.c refuses all others */
         const endpoint_functions *functions;
 };
 
 static inline bool endpoint_has(const endpoint *e, endpoint_trait trait) { return (e->traits & trait) != 0; }
+
+static inline bool endpoint_takes(const endpoint *e, param_id id) { return (e->parameters & PARAM_BIT(id)) != 0; }
 
 /* @libsql/client shows the text of a refusal only if its type has no charset. */
 #define LIBSQL_TEXT "text/plain"

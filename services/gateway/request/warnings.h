@@ -3,10 +3,10 @@
 #ifndef RQ_GATEWAY_WARNINGS_H
 #define RQ_GATEWAY_WARNINGS_H
 
-#include "core/param_warnings.h"
 #include "request/exchange.h"
 
 enum {
+        PARAM_WARNING_BYTES = 224,
         WARNINGS_MAX        = 4, /* of one request; further ones are dropped */
         WARNINGS_JSON_BYTES = 32 + WARNINGS_MAX * (PARAM_WARNING_BYTES + 16),
 };

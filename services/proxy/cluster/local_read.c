@@ -18,7 +18,7 @@ bool local_read_is_asked(rq_bytes query, rq_bytes fields, bool by_default) {
         rq_bytes level;
         if (query_find(query, "level", &level) && level.size > 0)
                 return local_read_allows(query_decode(level, plain, sizeof plain));
-        if (query_find(query, "transaction", NULL))
+        if (query_is_on(query, "transaction") || query_is_on(query, "atomic"))
                 return false;
         level = header_value(fields, "x-rq-read-level");
         return level.size > 0 ? local_read_allows(level) : by_default;

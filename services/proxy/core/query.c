@@ -56,6 +56,12 @@ bool query_find(rq_bytes query, const char *name, rq_bytes *ret_value) {
         return false;
 }
 
+bool query_is_on(rq_bytes query, const char *name) {
+        char plain[sizeof "false"];
+        rq_bytes value;
+        return query_find(query, name, &value) && field_flag(query_decode(value, plain, sizeof plain)) != FLAG_OFF;
+}
+
 void query_split(rq_bytes target, rq_bytes *ret_path, rq_bytes *ret_query) {
         *ret_path = field_take(&target, '?');
         *ret_query = target;

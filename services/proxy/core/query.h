@@ -23,6 +23,9 @@ bool query_next(rq_bytes *query, query_pair *ret_pair);
 /* Finds the first parameter of this name, which is the one that counts. ret_value may be NULL. */
 bool query_find(rq_bytes query, const char *name, rq_bytes *ret_value);
 
+/* Whether a Boolean parameter is present, and not turned off. */
+bool query_is_on(rq_bytes query, const char *name);
+
 /* Splits a request target at its question mark. */
 void query_split(rq_bytes target, rq_bytes *ret_path, rq_bytes *ret_query);
 

@@ -38,7 +38,7 @@ static const struct route {
         traffic_kind kind;
         unsigned flags;
 } routes[] = {
-#define ROW(name, path, match, methods, needs, rule, refusal, body, waits, scope, traits, proxy)                       \
+#define ROW(name, path, match, methods, needs, rule, refusal, body, waits, scope, traits, proxy, ...)                  \
         { path, match, methods, proxy },
         HTTP_ROUTES(ROW)
 #undef ROW

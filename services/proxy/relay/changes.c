@@ -281,7 +281,7 @@ bool changes_begin(proxy *p, http_conn *conn, const traffic *t) {
         *s = (stream) {
                 .exchange.events = &events, .p = p, .conn = conn, .timeout_us = t->timeout_us,
                 .event = { .budget = &p->buffers, .owner = http_conn_owner(conn) },
-                .is_once = query_find(t->query, "once", NULL),
+                .is_once = query_is_on(t->query, "once"),
                 .has_start = from.size > 0 || request->last_event_id.size > 0,
                 .wants_events = format.size > 0 ? query_equals(format, "sse")
                                                 : memmem(request->accept.data, request->accept.size,

@@ -223,7 +223,7 @@ void forward_begin(proxy *p, http_conn *conn, const traffic *t) {
         f->request.timeout_us = t->timeout_us;
         f->request.has_no_position = !t->is_data;
         f->request.is_queued = t->kind == TRAFFIC_WRITE && t->state == STATE_NONE &&
-                               query_find(t->query, "queue", NULL);
+                               query_is_on(t->query, "queue");
         if (is_upload) {
                 f->request.upload_bytes = request->has_length || !request->has_body ? request->content_length
                                                                                     : REQUEST_CHUNKED;

@@ -37,7 +37,7 @@ void node_list_respond(proxy *p, http_conn *conn, const traffic *t, const call_r
         json_auto_t *document = json_loadb((const char *) response->body.data, response->body.size, 0, NULL);
         json_auto_t *address = json_sprintf("%s://%.*s", p->config->listen_tls.cert_file[0] != '\0' ? "https" : "http",
                                             (int) host.size, host.size > 0 ? (const char *) host.data : "");
-        const size_t flags = (query_find(t->query, "pretty", NULL) ? JSON_INDENT(4) : JSON_COMPACT) |
+        const size_t flags = (query_is_on(t->query, "pretty") ? JSON_INDENT(4) : JSON_COMPACT) |
                              JSON_REAL_PRECISION(12);
         RQ_CLEANUP(rq_freep) char *text = replace_addresses(document, address) ? json_dumps(document, flags) : NULL;
         if (text != NULL)

@@ -97,12 +97,12 @@ def damaged_bodies(c):
     for _ in range(c.args.bodies):
         text = damaged(rng, body(rng))
         try:
-            json.JSONDecoder(parse_constant=lambda name: json.loads("")).raw_decode(text.lstrip(" \t\r\n"))
-            good = True         # what follows the last bracket is ignored
+            json.loads(text, parse_constant=lambda name: json.loads(""))
+            good = True
         except ValueError:
             good = False
         answer = client.request("POST", "/db/query?level=none", text.encode())
-        refused = answer.status == 400 and answer.body.startswith(b"invalid JSON body: line ")
+        refused = answer.status == 400 and answer.body.startswith((b"invalid JSON body: line ", b"invalid JSON body: text follows"))
         # Another error may come before what isn't JSON.
         if not c.check(refused != good or (not good and answer.status == 400), "%r, which is %s: %d %r" % (text, "JSON" if good else "none", answer.status, answer.body[:500])):
             return

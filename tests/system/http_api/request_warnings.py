@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Requests that are probably mistakes are served as before, with a warning in the response and in the log."""
+"""Nothing in a request is ignored: one with a stray parameter, a stray body or a reused key is refused, and changes nothing."""
 
 import json
 import os
@@ -29,35 +29,46 @@ def parameters(c):
     node = ready(c)
     execute(node, "CREATE TABLE t(v)")
     insert, url = ["INSERT INTO t VALUES(1)"], json.loads(send(node, "/session", "").body)["path"]
-    typo = ["unknown parameter 'transacton' was ignored; did you mean 'transaction'?"]
-    large = ["SELECT hex(zeroblob(1000000))"]
-    for target, body in (("/db/execute?", insert), ("/db/execute?pretty&timings&", insert), ("/db/request?session&", insert), ("/db/execute?queue&", insert),
-                         ("/db/execute?queue&wait&pretty&", insert), (url + "db/request?pretty&", insert), ("/db/query?", large), ("/db/tx?", ["SELECT 1"]),
-                         ("/db/load?", insert[0])):
-        response = send(node, target + "transacton", body)
-        c.check(response.status == 200 and warnings(response) == json.loads(response.body)["warnings"] == typo, "%s: %s %r" % (target, warnings(response), response.body[-200:]))
-    c.check(query(node, "SELECT count(*) FROM t") == [(7,)], "the writes were done")
-    c.check(node.log_says(typo[0]), "the log")
+    for target in ("/db/execute?", "/db/request?session&", "/db/execute?queue&wait&", url + "db/request?", "/db/query?"):
+        response = send(node, target + "transacton", insert)
+        c.check((response.status, response.body) == (400, b"unknown parameter 'transacton'; did you mean 'transaction'?\n"), "%s: %r" % (target, response.body))
     for target, body, wanted in (
-            ("/db/query?level=stong", ["SELECT 1"], "unknown value 'stong' of parameter 'level' was treated as 'weak'; did you mean 'strong'?"),
-            ("/db/query?levle=none", ["SELECT 1"], "unknown parameter 'levle' was ignored; did you mean 'level'?"),
-            ("/db/query?LEVEL=none", ["SELECT 1"], "unknown parameter 'LEVEL' was ignored; did you mean 'level'?"),
-            ("/db/query?level=none&level=strong", ["SELECT 1"], "parameter 'level' has several values; only the first was used"),
-            ("/db/execute?transaction=false", insert, "parameter 'transaction' is on whatever its value; omit it to turn it off"),
-            ("/db/backup?fmt=SQL", None, "unknown value 'SQL' of parameter 'fmt' was treated as 'binary'; did you mean 'sql'?"),
-            ("/nodes?ver=3", None, "unknown value '3' of parameter 'ver' was treated as '1'"),
-            ("/status?password=secret", None, "unknown parameter 'password' was ignored"),
-            ("/v3/pipeline?x", {"requests": [step("SELECT 1")]}, "unknown parameter 'x' was ignored"),
-            ("/db/query?a%0D%0AX-B:%22%5C%27%00%FF", ["SELECT 1"], "unknown parameter 'a%0D%0AX-B%3A%22%5C%27%00%FF' was ignored"),
-            ("/db/query?" + "%FF" * 900, ["SELECT 1"], "unknown parameter '%s...' was ignored" % ("%FF" * 32))):
+            ("/db/execute?branch_id=1", insert, "unknown parameter 'branch_id'"),
+            ("/db/execute?tables=t", insert, "does not take the parameter 'tables'"),
+            ("/db/execute?queue=never", insert, "queue must be true or false"),
+            ("/db/execute?queue&queue=false", insert, "'queue' has several values"),
+            ("/db/query?level=stong", ["SELECT 1"], "unknown value 'stong' of parameter 'level'"),
+            ("/db/load?tables=t", insert[0], "does not take the parameter 'tables'"),
+            ("/db/load?table=", insert[0], "table is empty"),
+            ("/db/load?header=no", insert[0], "add table=NAME"),
+            ("/boot?table=t", "v\n1\n", "does not take the parameter 'table'"),
+            ("/db/backup?fmt=SQL", None, "use binary, delete or sql"),
+            ("/db/backup?tables=t", None, "add fmt=sql"),
+            ("/dump?fmt=binary", None, "does not take the parameter 'fmt'"),
+            ("/db/undo?from=1&tables=", "", "tables is empty"),
+            ("/status?password=secret", None, "unknown parameter 'password'\n"),
+            ("/v3/pipeline?x", {"requests": [step(insert[0])]}, "unknown parameter 'x'"),
+            ("/db/query?a%0D%0AX-B:%22%5C%27%00%FF", ["SELECT 1"], "'a%0D%0AX-B%3A%22%5C%27%00%FF'")):
         response = send(node, target, body)
-        c.check(response.status == 200 and warnings(response) == [wanted], "%.60s: %d %s" % (target, response.status, warnings(response)))
-    many = json.loads(send(node, "/db/query?pretty&" + "&".join("%FF" * 40 + "x" if i == 0 else "%d%s" % (i, "%FF" * 40) for i in range(20)), ["SELECT 1"]).body)
-    c.check(len(many["warnings"]) == 4, "their number is limited: %s" % many)
-    client = node.client()
-    said = [warnings(client.request("GET", target)) for target in ["/readyz?x"] * 200 + ["/readyz"]]
-    c.check(said[-1] == [] and len(said[-2]) == 1, "the next request on the connection: %s" % said[-2:])
-    c.check(node.log().count("Request from") < 100 and "secret" not in node.log(), "the log is limited, and has no values of unknown parameters")
+        c.check(response.status == 400 and wanted in response.body.decode(), "%s: %d %r" % (target, response.status, response.body))
+    c.check(b"no such table" in send(node, "/db/execute?queue=false", ["DELETE FROM missing"]).body, "queue=false queues nothing")
+    c.check(query(node, "SELECT count(*) FROM t") == [(0,)], "a refused request wrote")
+
+
+def bodies(c):
+    node = ready(c)
+    execute(node, "CREATE TABLE t(v)")
+    insert = '["INSERT INTO t VALUES(1)"]'
+    tx = "/db/tx/" + json.loads(send(node, "/db/tx", insert).body)["transaction"]
+    for method, target, body in (("POST", "/db/execute", insert + insert), ("POST", "/db/execute", insert + " " * 100000 + insert),
+                                 ("POST", "/db/execute", '[["INSERT INTO t VALUES(:v)", {"v": 1, "v": 2}]]'), ("POST", "/db/query?q=SELECT+1", '["SELECT 2"]'),
+                                 ("GET", "/db/query?q=SELECT+1", '["SELECT 2"]'), ("POST", tx + "/commit", insert), ("POST", tx + "?write", insert),
+                                 ("POST", "/db/branches", '{"as_of": 1}'), ("GET", "/db/backup", "tables=t"), ("PUT", "/db/foreign-keys", "false"),
+                                 ("DELETE", "/remove", '{"id": "x"} {"id": "y"}')):
+        response = send(node, target, body, method=method)
+        c.check(response.status == 400, "%s %s: %d %r" % (method, target, response.status, response.body[:200]))
+    c.check(send(node, tx, method="DELETE").status == 200 and query(node, "SELECT count(*) FROM t") == [(0,)], "a refused request wrote")
+    c.check(send(node, "/session", "{}").status == 200, "an empty object is no body")
 
 
 def json_as_text(c):
@@ -69,23 +80,23 @@ def json_as_text(c):
 
 
 def usual_requests(c):
-    """What rqlite's clients and our own programs send causes no warning."""
+    """What rqlite's clients and our own programs send is accepted."""
     node = ready(c)
     for target in ("/db/request?transaction=true&timings=true&timeout=5s&wait=false&level=linearizable&linearizable_timeout=5s&freshness=5s&freshness_strict=false",
-                   "/db/request?level=WEAK&pretty=false&associative&blob_array&redirect&retries=2&norwrandom&norwtime&noparse&", "/db/request?level=&timings&timings=true"):
+                   "/db/request?level=WEAK&pretty=false&associative&blob_array&redirect&retries=2&norwrandom&norwtime&noparse&", "/db/request?level=&timings&timings=true",
+                   "/db/query?queue=true&wait=true&atomic=true&errors=v1&associative=yes", "/db/execute?timings&level=weak&freshness_strict=false"):
         response = send(node, target, ["SELECT 1"])
         c.check(response.status == 200 and warnings(response) == [] and "warnings" not in json.loads(response.body), "%s: %r" % (target, response.body))
     for target in ("/db/backup?fmt=binary", "/db/backup?fmt=sql", "/db/query?fmt=csv&q=SELECT+1", "/nodes?nonvoters&ver=2", "/readyz?noleader", "/status?q%5BuseLeader%5D=true",
-                   "/console/?from=elsewhere&x"):
-        c.check(warnings(send(node, target)) == [], target)
+                   "/console/?from=elsewhere&x", "/nodes?level=weak&blob_array=true&ver=2", "/readyz?level=weak&norwrandom=true"):
+        c.check(send(node, target).status == 200, target)
     folder, address = os.path.dirname(c.args.rqd), ["-H", "127.0.0.1", "-p", str(node.http_port)]
     script = "CREATE TABLE t(v);\nBEGIN;\nINSERT INTO t VALUES(1);\nCOMMIT;\n.import '|echo 2' t\n.consistency strong\nSELECT 1;\n.dump\n.nodes\n.status\n.ready\n.backup /dev/null\n"
-    subprocess.run([os.path.join(folder, "rqsql"), *address], input=script, capture_output=True, text=True, timeout=120, check=False)
+    shell = subprocess.run([os.path.join(folder, "rqsql"), *address], input=script, capture_output=True, text=True, timeout=120, check=False)
     for command in (["status"], *proxy_form.either([["requests"]], []), ["history"]):
         done = subprocess.run([os.path.join(folder, "rqctl"), *address, *command], capture_output=True, timeout=120, check=False)
         c.check(done.stdout != b"" or done.returncode == 0, "rqctl: %s" % done)
-    send(node, "/readyz?last")
-    c.check(node.log_says("'last'") and node.log().count("Request from") == 1 and query(node, "SELECT count(*) FROM t") == [(2,)], node.log())
+    c.check("parameter" not in shell.stderr and query(node, "SELECT count(*) FROM t") == [(2,)], shell.stderr)
 
 
 def reused_keys(c):
@@ -138,4 +149,4 @@ def reused_keys_in_a_batch(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((parameters, json_as_text, usual_requests, reused_keys, reused_keys_in_a_batch), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((parameters, bodies, json_as_text, usual_requests, reused_keys, reused_keys_in_a_batch), cases.Case, cases.arguments(__doc__).parse_args()))

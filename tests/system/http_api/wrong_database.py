@@ -69,7 +69,7 @@ def names_in_parameters_and_paths(c):
             expect(c, None, at, "", "?" + query)
         expect(c, None, at, "", "?db=shop", X_Namespace="default")
         for query in ("database=default", "db=main", "db=", "db=legacy"):
-            expect(c, "default", at, "", "?" + query)
+            expect(c, None, at, "", "?" + query)
         for request in ("POST /db/load?database=shop", "POST /db/load?database=shpo", "POST /boot?db=shpo", "GET /db/backup?db=shop",
                         "POST /db/history/forget?db=shpo", "DELETE /db/history?db=shpo", "PUT /db/changes?db=shop", "GET /db/changes?db=shop",
                         "PUT /db/foreign-keys?db=shop", "POST /db/tx?db=shop", "POST /session?db=shop", "POST /db/undo?db=shop&from=1",
@@ -78,11 +78,11 @@ def names_in_parameters_and_paths(c):
                         "GET /db/foreign-keys?db=shpo", "DELETE /db/changes?db=shpo", "PUT /db/history?shop",
                         "POST /db/load/shop", "POST /db/execute/databases/shop/", "GET /db/backup/shop"):
             response = Base(at).ask(*request.split(), WRITE if request.startswith("POST") else None)
-            c.check(refusal(response) == INVALID and b"/databases/NAME/" in response.body, f"{request}: {response.body[:200]}")
+            c.check(refusal(response) == INVALID and (b"/databases/NAME/" in response.body or b"unknown parameter" in response.body), f"{request}: {response.body[:200]}")
         c.check(Base(at).ask("POST", "/db/query/other", [READ]).status == 200, "any other end of the path is ignored")
         c.check(Base(at).ask("GET", "/console/?database=shop").status == 200, "the console has this parameter")
     c.check((root.state(), shop.state()) == before, "a refused request changed a database")
-    for path in ("/db/load/", "/db/load/x.db", "/db/load/shop.db", "/db/load/stdin", "/db/load/dump", "/db/load/default", "/db/load?name=x.db&other",
+    for path in ("/db/load/", "/db/load/x.db", "/db/load/shop.db", "/db/load/stdin", "/db/load/dump", "/db/load/default",
                  "/databases/shop/db/load/dump", "/databases/default/db/load/dump"):
         c.check(node.client().request("PUT", path, WRITE).status == 200, f"curl -T to {path}")
 

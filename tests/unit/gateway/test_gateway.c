@@ -65,9 +65,6 @@ static void writes_are_proposed(void **state) {
 }
 
 static void levels_choose_the_way(void **state) {
-        static const char with_warning[] =
-                "{\"results\":[{\"columns\":[\"1\"],\"types\":[\"integer\"],\"values\":[[1]]}],"
-                "\"warnings\":[\"unknown value 'bogus' of parameter 'level' was treated as 'weak'\"]}";
         static const struct { const char *target; bool query; unsigned level;
         } ways[] = {
                 { "/db/query?q=SELECT", false, 1 },
@@ -76,15 +73,13 @@ static void levels_choose_the_way(void **state) {
                 { "/db/query?q=SELECT&level=linearizable", false, 2 },
                 { "/db/query?q=SELECT&level=strong", false, 3 },
                 { "/db/query?q=SELECT&level=auto", false, 1 },
-                { "/db/query?q=SELECT&level=bogus", false, 1 },
                 { "/db/query?q=SELECT&level=none&freshness=1s", false, 2 }, /* consensus knows how old it is */
                 { "/db/query?q=SELECT&level=none&freshness=0", true, 0 },
         };
         (void) state;
         for (size_t i = 0; i < sizeof ways / sizeof ways[0]; i++) {
                 fake_node before = fake_now();
-                const bool is_bogus = strstr(ways[i].target, "bogus") != NULL;
-                expect_answer(h, "GET", ways[i].target, NULL, 200, is_bogus ? with_warning : SELECTED);
+                expect_answer(h, "GET", ways[i].target, NULL, 200, SELECTED);
                 fake_node f = fake_now();
                 assert_int_equal(f.queries - before.queries, ways[i].query);
                 assert_int_equal(f.reads - before.reads, !ways[i].query);

@@ -33,11 +33,13 @@ static void assert_text(rq_bytes bytes, const char *expected) {
         assert_memory_equal(bytes.data, expected, bytes.size);
 }
 
-static void flags_are_set_by_presence(void **state) {
+static void flags_are_on_off_or_absent(void **state) {
         (void) state;
         params p = parse_good("pretty=false&timings&raft_index=&PRETTY&unknown=1&&wait=0");
-        assert_true(p.pretty && p.timings && p.raft_index && p.wait);
-        assert_false(p.transaction || p.queue || p.has_q || p.has_timeout);
+        assert_true(p.timings && p.raft_index && params_is_off(&p, PARAM_PRETTY) && params_is_off(&p, PARAM_WAIT));
+        assert_false(params_is_off(&p, PARAM_TIMINGS) || params_is_off(&p, PARAM_TRANSACTION));
+        expect_problem("queue=never", "queue must be true or false");
+        assert_false(p.pretty || p.wait || p.transaction || p.queue || p.has_q || p.has_timeout);
         p = parse_good("PRETTY&TIMEOUT=abc");
         assert_false(p.pretty);
         assert_false(p.has_timeout);
@@ -60,11 +62,11 @@ static void values_are_decoded(void **state) {
         assert_true(p.freshness_strict);
 }
 
-static void the_first_of_several_counts(void **state) {
+static void different_values_are_noted(void **state) {
         (void) state;
         params p = parse_good("level=strong&level=none&timeout=1s&timeout=x");
-        assert_text(p.level, "strong");
-        assert_int_equal(p.timeout_ns, INT64_C(1000000000));
+        assert_string_equal(p.repeated, "timeout");
+        assert_null(parse_good("wait&wait=true&ver=2&ver=2").repeated);
         p = parse_good("%70retty&q=a&q=");
         assert_true(p.pretty);
 }
@@ -122,8 +124,8 @@ static void signs_of_integers(void **state) {
 
 int main(void) {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(flags_are_set_by_presence), cmocka_unit_test(values_are_decoded),
-                cmocka_unit_test(the_first_of_several_counts), cmocka_unit_test(problems_have_rqlites_words_and_order),
+                cmocka_unit_test(flags_are_on_off_or_absent), cmocka_unit_test(values_are_decoded),
+                cmocka_unit_test(different_values_are_noted), cmocka_unit_test(problems_have_rqlites_words_and_order),
                 cmocka_unit_test(signs_of_integers),
         };
         return cmocka_run_group_tests(tests, NULL, NULL);
