@@ -129,7 +129,8 @@ def columns(names, types, values=None, warnings=None):
     return J(json.dumps({"results": [result], **({"warnings": warnings} if warnings else {})}))
 
 
-NO_SUCH_LEVEL = "unknown value 'nonsense' of parameter 'level' was treated as 'weak'"
+NO_SUCH_LEVEL = "unknown value 'nonsense' of parameter 'level'; use none, weak, linearizable, strong or auto"
+TEXT_FOLLOWS = "invalid JSON body: text follows the list of statements. Put them all in one list"
 
 
 def one(sql, column, kind, value, **more):
@@ -335,16 +336,11 @@ def pipeline():
             name="absolute form of the target"),
         get("/db/query?q=" + quote("SELECT length('%s') AS n" % ("z" * 800000)),
             columns(["n"], ["integer"], [[800000]]), name="a q of 800 KB"),
-        get("/db/query?TIMEOUT=abc&q=SELECT%201",
-            columns(["1"], ["integer"], [[1]], ["unknown parameter 'TIMEOUT' was ignored; did you mean 'timeout'?"]),
-            name="keys are case-sensitive"),
-        get("/db/query?timeout=1s&timeout=x&q=SELECT%201",
-            columns(["1"], ["integer"], [[1]], ["parameter 'timeout' has several values; only the first was used"]),
-            name="the first of duplicates counts"),
+        bad("GET", "/db/query?TIMEOUT=abc&q=SELECT%201", None, "unknown parameter 'TIMEOUT'; did you mean 'timeout'?", name="keys are case-sensitive"),
+        bad("GET", "/db/query?timeout=1s&timeout=x&q=SELECT%201", None, "parameter 'timeout' has several values; give it once"),
         get("/db/query?timeout=1h2m3.5s&db_timeout=-1s&freshness=0&retries=-3&q=SELECT%201",
             R(r".*"), name="durations in Go's syntax"),
-        get("/db/query?q=SELECT%201&unknown=1&level=nonsense",
-            columns(["1"], ["integer"], [[1]], [NO_SUCH_LEVEL, "unknown parameter 'unknown' was ignored"])),
+        bad("GET", "/db/query?q=SELECT%201&unknown=1&level=nonsense", None, "unknown parameter 'unknown'"),
     ]
 
 
@@ -396,8 +392,7 @@ def endpoints():
         bad("GET", "/db/query?q=SELECT%201;SELECT%202", None,
             "invalid semicolon separator in query"),
         bad("GET", "/db/query?q=%zz", None, 'invalid URL escape "%zz"'),
-        bad("POST", "/db/query?q=SELECT%201", None, NOT_JSON,
-            name="POST ignores q"),
+        bad("POST", "/db/query?q=SELECT%201", None, "a POST request has its SQL in the body: omit q, or use GET"),
         get("/db/query?q=SELECT+%27a%2Bb%27+AS+v", columns(["v"], ["text"], [["a+b"]])),
         get("/db/query?q=" + quote("SELECT '%s' AS v" % ("é" * 20000)),
             columns(["v"], ["text"], [["é" * 20000]]), name="a long q"),
@@ -464,9 +459,8 @@ def bodies():
     yield "bodies that are refused", [], [
         bad("POST", path, body, text)
         for path in ("/db/query", "/db/execute", "/db/request") for body, text in rejected]
+    yield "text after the list", M, [bad("POST", "/db/query", '["SELECT 1"]' + rest, TEXT_FOLLOWS) for rest in ("]", " x", '\n["SELECT 2"]')]
     yield "bodies that are accepted", M, [
-        query('["SELECT 1"]]', columns(["1"], ["integer"], [[1]])),
-        query('["SELECT 1"] x', columns(["1"], ["integer"], [[1]])),
         query(' \n[ "SELECT 1" ]\n', columns(["1"], ["integer"], [[1]])),
         query('[""]', EMPTY, name="an empty statement has no result"),
         query('["","SELECT 1",""]', columns(["1"], ["integer"], [[1]])),
@@ -568,8 +562,7 @@ def parameters():
               '                    "a"\n                ],\n                [\n'
               '                    2,\n                    "b"\n                ]\n'
               '            ]\n        }\n    ]\n}', "?pretty"),
-        query('["SELECT 1 AS v"]', R(r'\{\n    "results": .*'), "?pretty=false",
-              name="a flag is on whatever its value"),
+        query('["SELECT 1 AS v"]', R(r'\{"results":.*'), "?pretty=false", name="false turns a flag off"),
         query('["SELECT 1","SELECT id FROM m"]', has_times, "?timings"),
         execute('["INSERT INTO m(v) VALUES(\'t\')"]', has_times, "?timings"),
         request('["INSERT INTO m(v) VALUES(\'t2\')","SELECT 1"]', has_times, "?timings"),
@@ -603,11 +596,11 @@ def parameters():
                 '"types":["integer","text","integer","text"],"values":[[1,"a",2,"a"]]}]}'),
               "?qualify_columns"),
         query('["SELECT 1 AS v"]', columns(["v"], ["integer"], [[1]]), "?fmt=json&for="),
-        query('["SELECT 1 AS v"]', columns(["v"], ["integer"], [[1]], [NO_SUCH_LEVEL]), "?fmt=&level=nonsense", name="a level that doesn't exist is weak"),
+        bad("POST", "/db/query?fmt=&level=nonsense", '["SELECT 1"]', NO_SUCH_LEVEL),
         bad("POST", "/db/query?fmt=xls", '["SELECT 1"]', "fmt must be one of csv, ndjson, json"),
         bad("GET", "/db/query?fmt=CSV&q=SELECT%201", None, "fmt must be one of csv, ndjson, json"),
         bad("POST", "/db/query?fmt=csv&for=excel", '["SELECT 1"]', "for must be spreadsheet"),
-        execute('["SELECT 1"]', R(".*"), "?fmt=xls", name="fmt is no parameter of a write"),
+        bad("POST", "/db/execute?fmt=xls", '["SELECT 1"]', "this request does not take the parameter 'fmt'"),
         query('["SELECT sum(id) AS s FROM m, m AS n, m AS o"]', R(r".*"), "?db_timeout=10s"),
         query('["WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n) '
               'SELECT count(*) FROM n"]',
@@ -1070,7 +1063,7 @@ def documents():
         get("/nodes", nodes_map, has={"Content-Type": JSON_TYPE}),
         get("/nodes?nonvoters", nodes_map),
         get("/nodes?ver=2", nodes_list),
-        get("/nodes?ver=3", nodes_map, name="any other version is the old form"),
+        bad("GET", "/nodes?ver=3", None, "unknown value '3' of parameter 'ver'; use 1 or 2"),
         get("/nodes?pretty", nodes_map),
         get("/nodes?timeout=5s", nodes_map),
         get("/leader", leader_document, has={"Content-Type": JSON_TYPE}),
@@ -1083,6 +1076,8 @@ def documents():
         Row("POST", "/leader?wait", '{"id":"nobody"}', 500,
             "stepdown: node not found in cluster\n",
             headers={"Content-Type": "application/json"}),
+        Row("POST", "/leader?wait", '{"id":"nobody"}', 500, "stepdown: node not found in cluster\n", headers={"Content-Type": "text/plain"}),
+        bad("POST", "/leader", '{"node":"n1"}', 'invalid JSON: want an object with only "id", as a string'),
         Row("POST", "/leader?wait", "{b", 400, R(r"invalid JSON: .*'?b'?.*\n"),
             headers={"Content-Type": "application/json"}),
         get("/debug/vars", vars_document, has={"Content-Type": JSON_TYPE}),

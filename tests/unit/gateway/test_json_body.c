@@ -31,6 +31,7 @@ typedef struct body_case { const char *body, *expected; size_t size; } body_case
         "!the text of the request isn't UTF-8: it has the bytes " bytes                                                \
         "; send text as UTF-8, other bytes as x'HEX'" AT(column)
 #define NO_JSON "!invalid JSON body: line "
+#define FOLLOWS "!invalid JSON body: text follows the list of statements. Put them all in one list"
 #define NO_LIST "!invalid request: line "
 #define HALF(column)                                                                                                   \
         "!a string has half a character: an escape \\ud800 to \\udfff without the other one of its pair" AT(column)
@@ -66,7 +67,7 @@ static const body_case cases[] = {
         RAW("[[1,", NO_JSON),
         RAW("[[\"S\",[\"a\"],tru]]", NO_JSON),
         RAW("[]", "!no statements"),
-        RAW("[]x", "!no statements"),
+        RAW("[]x", FOLLOWS),
         RAW(" [ ] ", "!no statements"),
         RAW("{}", NO_LIST),
         RAW("{} x", NO_LIST),
@@ -113,8 +114,8 @@ static const body_case cases[] = {
         RAW("[[\"S\",[1234567890123456789012]]]", "!unsupported type 1234567890123456789012"),
         /* Accepted. */
         RAW("[\"SELECT 1\"]", "SELECT 1()"),
-        RAW("[\"SELECT 1\"]]", "SELECT 1()"),
-        RAW("[\"SELECT 1\"] garbage", "SELECT 1()"),
+        RAW("[\"SELECT 1\"]]", FOLLOWS),
+        RAW("[\"SELECT 1\"] garbage", FOLLOWS),
         RAW(" \n[ \"A\" , [ \"B\" ] ] ", "A() B()"),
         RAW("[\"\"]", "()"),
         RAW("[\"  \"]", "  ()"),
@@ -132,10 +133,10 @@ static const body_case cases[] = {
         RAW("[[\"S\",{\"n\":1,\"m\":\"x\"},3]]", "S(n=i1 m=tx i3)"),
         RAW("[[\"S\",{}]]", "S()"),
         RAW("[[\"S\",{\"a\":[1,2]},{\"b\":null}]]", "S(a=b0102 b=n)"),
-        RAW("[[\"S\",{\"n\":1,\"n\":2}]]", "S(n=i2)"),
-        RAW("[[\"S\",5,{\"n\":1,\"m\":7,\"n\":\"abc\",\"o\":8,\"m\":9},6]]", "S(i5 n=tabc o=i8 m=i9 i6)"),
+        RAW("[[\"S\",{\"n\":1,\"n\":2}]]", NO_LIST),
+        RAW("[[\"S\",5,{\"n\":1,\"m\":7,\"n\":\"abc\",\"o\":8,\"m\":9},6]]", NO_LIST),
         RAW("[[\"S\",{\"a\":1,\"b\":2,\"c\":3,\"d\":4,\"e\":5,\"f\":6,\"g\":7,\"h\":8,\"i\":9,\"a\":10,\"e\":11}]]",
-            "S(b=i2 c=i3 d=i4 f=i6 g=i7 h=i8 i=i9 a=i10 e=i11)"),
+            NO_LIST),
         RAW("[[\"S\",{\"\":1}]]", "S(i1)"),
         RAW("[[\"S\",{\"1a\":1}]]", "S(1a=i1)"),
         /* Strings: escapes, invalid UTF-8, surrogates. */
