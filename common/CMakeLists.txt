@@ -36,8 +36,8 @@ target_link_libraries(rq_dealer PUBLIC rq_ipc PRIVATE rq_log PkgConfig::ZMQ Thre
 add_library(rq_config STATIC config/catalog.c config/config.c config/flag_read.c config/last_run.c config/line.c config/print.c config/rules.c config/sources.c)
 target_link_libraries(rq_config PUBLIC rq_base PRIVATE rq_sqlite)
 
-add_library(rq_database STATIC database/function_table.c database/integrity.c database/mirror_protocol.c database/page_hash.c
-            database/page_set.c database/page_stream.c database/regexp.c database/uuid_functions.c)
+add_library(rq_database STATIC database/declared_keys.c database/function_table.c database/integrity.c database/mirror_protocol.c
+            database/page_hash.c database/page_set.c database/page_stream.c database/regexp.c database/uuid_functions.c)
 target_link_libraries(rq_database PUBLIC rq_base rq_sqlite PRIVATE rq_pcre2)
 
 add_library(rq_validity STATIC tls/system_ca.c tls/validity.c)

@@ -1,7 +1,7 @@
 #include "load_chunk.h"
 
 enum { FLAG_LAST = 1, FLAG_TEXT = 2, FLAG_ONLY_NEW = 4, FLAG_KEY = 8, FLAG_USE = 16, FLAG_RIGHTS = 32,
-       FLAG_IGNORES_READ_ONLY = 64, FLAGS = 127 };
+       FLAG_IGNORES_READ_ONLY = 64, FLAG_AS_IS = 128, FLAGS = 255 };
 enum { RIGHTS_SIZE_BYTES = 4 };
 
 static bool has_use(const load_chunk *chunk) { return chunk->key.size > 0 && !key_use_is_empty(chunk->use); }
@@ -18,7 +18,8 @@ static uint32_t flags_of(const load_chunk *chunk) {
         return (chunk->last ? (uint32_t) FLAG_LAST : 0) | (chunk->text ? (uint32_t) FLAG_TEXT : 0) |
                (chunk->only_new ? (uint32_t) FLAG_ONLY_NEW : 0) | (chunk->key.size > 0 ? (uint32_t) FLAG_KEY : 0) |
                (has_use(chunk) ? (uint32_t) FLAG_USE : 0) | (chunk->principal.size > 0 ? (uint32_t) FLAG_RIGHTS : 0) |
-               (chunk->ignores_read_only ? (uint32_t) FLAG_IGNORES_READ_ONLY : 0);
+               (chunk->ignores_read_only ? (uint32_t) FLAG_IGNORES_READ_ONLY : 0) |
+               (chunk->as_is ? (uint32_t) FLAG_AS_IS : 0);
 }
 
 void load_chunk_encode(uint8_t *out, const load_chunk *chunk) {
@@ -61,6 +62,7 @@ rq_err load_chunk_decode(rq_bytes body, load_chunk *ret_chunk, rq_bytes *ret_dat
                 .group = rq_get_u64(p), .number = rq_get_u32(p + 8),
                 .last = (flags & FLAG_LAST) != 0, .text = (flags & FLAG_TEXT) != 0,
                 .only_new = (flags & FLAG_ONLY_NEW) != 0, .ignores_read_only = (flags & FLAG_IGNORES_READ_ONLY) != 0,
+                .as_is = (flags & FLAG_AS_IS) != 0,
                 .hash = rq_get_u64(p + 16), .bytes = rq_get_u64(p + 24), .request_id = rq_get_u64(p + 48),
                 .key = rq_bytes_of(p + LOAD_CHUNK_HEADER_BYTES, (size_t) key_bytes),
                 .use = use_end > use_at ? key_use_decode(p + use_at) : (key_use) {0},

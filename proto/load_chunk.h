@@ -5,7 +5,7 @@
  *   0  u64 group: random, of one load
  *   8  u32 number: 0, 1, 2…
  *  12  u32 flags (1: last, 2: text, 4: for a new database only, 8: has a key, 16: and its use, 32: has rights,
- *      64, from OPERATOR_LEVEL on: also for a read-only database)
+ *      64, from OPERATOR_LEVEL on: also for a read-only database; 128, from level 9 on: as it is)
  *  16  u64 hash, 24 u64 bytes: of all data of the group, with last; of the first as expected; else 0
  *  32  16 bytes incarnation, 48 u64 request id: of the gateway that waits
  *  56  u64 size of the key, or zero
@@ -64,6 +64,7 @@ typedef struct load_chunk {
         bool last, text;
         bool only_new;       /* nothing happens unless the database is a new one */
         bool ignores_read_only;
+        bool as_is;          /* a restore, or forced: foreign keys and full-text indexes are not examined */
         uint64_t hash, bytes;
         rq_uuid incarnation;
         uint64_t request_id;

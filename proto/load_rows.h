@@ -9,7 +9,7 @@
  *            names may be a row, so no table is made, 8: texts may stand for other types; version 0.2 passes it by),
  *            u16 count of columns, u32 size and bytes of the table's name, for each column u8 type, u32 size and bytes
  *            of its name. Flag 16: a NULL tag, or the end of a row, is a value that the file doesn't have, and an
- *            explicit NULL is a REAL that is NaN.
+ *            explicit NULL is a REAL that is NaN. Flag 32: text among numbers is not refused.
  *            Optionally, for each column: u8 load_rows_notation of its texts, u8 type that replaces the one above,
  *            u32 size and bytes of an example.
  * Below SQL_RULES_0_4 a store ignores flag 16 and the optional part. SQLite binds NaN as NULL, so older versions store
@@ -26,7 +26,7 @@ enum {
         LOAD_ROWS_RECORD_MAX   = 64 * 1024 * 1024, /* a row, or the names of all columns */
         LOAD_ROWS_COLUMNS_MAX  = 2000,             /* SQLite's own limit */
         LOAD_ROWS_SKIPS = 1, LOAD_ROWS_NAMED = 2, LOAD_ROWS_UNSURE = 4, LOAD_ROWS_UNTYPED = 8, /* flags */
-        LOAD_ROWS_DEFAULTS = 16,
+        LOAD_ROWS_DEFAULTS = 16, LOAD_ROWS_KEEPS_TEXT = 32,
 };
 
 typedef enum load_rows_kind { LOAD_ROWS_ROW = 1, LOAD_ROWS_BAD = 2, LOAD_ROWS_TABLE = 3 } load_rows_kind;

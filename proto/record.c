@@ -61,7 +61,8 @@ void record_header_encode(uint8_t out[static RECORD_HEADER_BYTES], record_header
 rq_err record_header_decode(const uint8_t in[static RECORD_HEADER_BYTES], record_header *ret_header) {
         if (rq_get_u32(in) != RECORD_MAGIC || rq_get_u32(in + HEADER_CRC_AT) != rq_crc32c(0, in, HEADER_CRC_AT))
                 return RQ_ECORRUPT;
-        if (rq_get_u16(in + 8) != RECORD_VERSION || (in[11] & ~(RECORD_CRITICAL | RECORD_JUMP)) != 0 ||
+        if (rq_get_u16(in + 8) != RECORD_VERSION ||
+            (in[11] & ~(RECORD_CRITICAL | RECORD_JUMP | RECORD_KEYS_MASK)) != 0 ||
             (rq_get_u32(in + 84) & ~(uint32_t) CHUNK_LAST) != 0)
                 return RQ_EVERSION;
 
@@ -69,7 +70,7 @@ rq_err record_header_decode(const uint8_t in[static RECORD_HEADER_BYTES], record
         record_header header = {
                 .body_bytes = rq_get_u32(in + 4),
                 .kind = in[10],
-                .flags = in[11] & RECORD_CRITICAL,
+                .flags = in[11] & (RECORD_CRITICAL | RECORD_KEYS_MASK),
                 .feature_level = rq_get_u32(in + 12),
                 .index = rq_get_u64(in + 16),
                 .term = rq_get_u64(in + 24),

@@ -3,7 +3,7 @@
  * know a kind can tell whether it may pass it (hazard 30).
  *
  *   0  u32 magic "rqR1"        4  u32 body_bytes
- *   8  u16 format version     10  u8 kind   11 u8 flags (bit 0: critical, bit 1: jump)
+ *   8  u16 format version     10  u8 kind   11 u8 flags (bit 0: critical, bit 1: jump, bits 2-3: record_keys)
  *  12  u32 feature level: the lowest that understands this record
  *  16  u64 index              24  u64 term
  *  32  u64 clock_us           40  u64 seed
@@ -41,6 +41,15 @@ enum {
         RECORD_CRITICAL      = 1, /* flag: who doesn't know the kind must stop */
         RECORD_JUMP          = 2, /* flag, only in the encoding: record_header.skipped is not 0 */
 };
+
+/* In the flags of a cluster's first record: whether its default database enforces foreign keys. */
+typedef enum record_keys {
+        RECORD_KEYS_STAY       = 0, /* any other record; or a member was too old, so each node's -fk decides */
+        RECORD_KEYS_ON         = 1 << 2,
+        RECORD_KEYS_OFF        = 2 << 2,
+        RECORD_KEYS_BY_DEFAULT = 3 << 2, /* on, but nobody has chosen that */
+        RECORD_KEYS_MASK       = 3 << 2,
+} record_keys;
 
 /* Numbers are never reused. */
 typedef enum record_kind {

@@ -247,8 +247,10 @@ rq_err rq_config_text(const rq_config *config, rq_buf *text) {
                 const char *value = config->values[i].text;
                 bool place = strcmp(flag->name, "data-dir") == 0 || strcmp(flag->name, "run-dir") == 0;
                 const bool is_file = config_is_file(flag, value);
+                /* Giving -fk is a choice, even with its default. */
+                const bool is_choice = strcmp(flag->name, "fk") == 0 && rq_config_is_set(config, "fk");
                 if (place || flag->command_line_only || flag->not_in_file || (flag->secret && !is_file) ||
-                    config_has_default(config, i) || !fits_a_line(value))
+                    (config_has_default(config, i) && !is_choice) || !fits_a_line(value))
                         continue;
                 r = rq_buf_printf(text, "%s = ", flag->name);
                 if (r >= 0 && is_file)

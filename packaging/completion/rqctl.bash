@@ -127,7 +127,7 @@ _rqctl() {
       'backups '*) how[1]+=' --dir --ssh --from --cluster' ;;
       'backup '*) how[1]+=' --as-of --all --with-access' ;;
       'dump '*) how[1]+=' --as-of' ;;
-      'load '*) how[1]+=' --all --with-access --replace --access' ;;
+      'load '*) how[1]+=' --force --all --with-access --replace --access' ;;
       'restore '*) how[1]+=' --all --to --replace --list --from --cluster --object --latest --to-time --to-index --extensions-path' ;;
       'snapshot '*) ;;
       'history '*) how[1]+=' --databases --jobs --from --to --table' ;;

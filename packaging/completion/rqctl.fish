@@ -60,7 +60,7 @@ complete -c rqctl -l jobs -x -d 'migrate, database restore, history: databases a
 complete -c rqctl -l sort -x -a 'name size reads writes time refusals errors' -d 'database usage: size, reads, writes, time, refusals or errors; largest first' -n '__rqctl_takes sort'
 complete -c rqctl -l with-owner -d 'database drop: also remove the users and roles that exist only for it, permanently' -n '__rqctl_takes with-owner'
 complete -c rqctl -l before-migration -x -d 'database restore: the state just before that migration was applied' -n '__rqctl_takes before-migration'
-complete -c rqctl -l force -d 'database restore, migrate, undo: accept an inexact restore or a loss of values, or extend a baseline' -n '__rqctl_takes force'
+complete -c rqctl -l force -d 'accept an inexact restore or a loss of values, load a file as it is, or extend a baseline' -n '__rqctl_takes force'
 complete -c rqctl -l as-of -x -d 'use a past state: a request, 16:05, or -10m' -n '__rqctl_takes as-of'
 complete -c rqctl -l all -d 'backup, load, restore: all databases and their settings, as one tar archive' -n '__rqctl_takes all'
 complete -c rqctl -l with-access -d 'backup, load: one database with its settings and own users, as a tar archive' -n '__rqctl_takes with-access'
@@ -277,7 +277,7 @@ function __rqctl_takes --argument-names option
         case 'dump *'
             contains -- $option as-of
         case 'load *'
-            contains -- $option all with-access replace access
+            contains -- $option force all with-access replace access
         case 'restore *'
             contains -- $option all to replace list from cluster object latest to-time to-index extensions-path
         case 'snapshot *'

@@ -18,9 +18,6 @@ for file in /etc/rq /etc/rq/*.conf; do
   *) chgrp rq "$file" && chmod g+rX "$file" || : ;;
   esac
 done
-if [ $1 -eq 1 ] && [ ! -e /var/lib/rq/store/state ]; then
-  echo "rq-server: foreign keys are not enforced by default. To enforce them, run: rqctl foreign-keys on"
-fi
 mkdir -p /var/lib/rq
 echo "@RQ_READERS_SINCE@" >/var/lib/rq/readers-since
 if [ -x /usr/bin/journalctl ]; then journalctl --update-catalog >/dev/null 2>&1 || :; fi

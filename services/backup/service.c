@@ -364,7 +364,10 @@ static void on_restored(void *arg) {
 
 static rq_err open_restore(backup *b) {
         const restore_config *c = b->restore_config;
+        const rq_config *flags = rq_service_config(b->service);
+        const object_keys keys = rq_config_bool(flags, "fk") ? OBJECT_KEYS_ON : OBJECT_KEYS_OFF;
         const auto_restore_options options = {
+                .keys = rq_config_is_set(flags, "fk") ? keys : OBJECT_KEYS_UNKNOWN,
                 .loop = rq_service_loop(b->service), .run_dir_fd = rq_service_run_dir_fd(b->service),
                 .folder = rq_service_folder_path(b->service), .place = &c->target.place, .key = c->target.key,
                 .key_file = c->target.encryption_key_file, .cluster = c->cluster, .timeout_us = c->timeout_us,

@@ -245,7 +245,7 @@ static rq_err store_check(const rq_config *config, char *const *argv, rq_buf *pr
 static rq_err store_next(void *state, const rq_config *config, rq_buf *problem) {
         const store *s = state;
         const bool created_with = s->profile.foreign_keys;
-        if (s->db->state.foreign_keys.switched || rq_config_bool(config, "fk") == created_with)
+        if (s->db->state.foreign_keys.switched || store_config_foreign_keys(config) == created_with)
                 return store_config_next(config, problem);
         return rq_buf_printf(problem, "the database was created with fk = %s: restore that value, or run rqctl "
                                       "foreign-keys %s", created_with ? "true" : "false",

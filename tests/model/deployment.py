@@ -35,7 +35,7 @@ class Reply:
 class Deployment:
     def __init__(self, rqd, directory, setup):
         self.rqd, self.directory = rqd, directory
-        self.flags = (["-fk"] if setup.get("fk") else []) + (SHORT_MEMORY if setup.get("short_memory") else [])
+        self.flags = ["-fk" if setup.get("fk") else "-fk=false"] + (SHORT_MEMORY if setup.get("short_memory") else [])
         size = setup.get("nodes", 1)
         self.nodes = list(Cluster(rqd, size, directory, self.flags + PATIENT)) if size > 1 else [Node(rqd, directory, self.flags)]
         self.clients, self.log_offsets = {}, {}

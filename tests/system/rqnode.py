@@ -389,7 +389,7 @@ class Node:
                     response = client.request("GET", "/readyz")
                     if response.status == 200 and self._lacks_database:
                         create = self.front.create_database if self.front else named_form.create
-                        response = create(client, "-fk" in self.command)
+                        response = create(client, "-fk=false" not in self.command)
                         self._lacks_database = response.status != 200
                     if response.status == 200:
                         if self.front:

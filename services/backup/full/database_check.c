@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/cleanup.h"
+#include "database/declared_keys.h"
 #include "database/integrity.h"
 
 enum { STEPS_EACH = 100000 }; /* of SQLite's program, between two looks at stop */
@@ -57,17 +58,20 @@ static rq_err check_content(sqlite3 *db, const char *path, database_facts *facts
 
 static rq_err count_tables(sqlite3 *db, database_facts *facts, rq_buf *problem) {
         RQ_CLEANUP(finalizep) sqlite3_stmt *stmt = NULL;
-        static const char sql[] = "SELECT count(*), max(CASE WHEN instr(upper(s.sql), 'REFERENCES') THEN EXISTS "
-                                  "(SELECT 1 FROM pragma_foreign_key_list(s.name)) END), "
-                                  "sum(s.name NOT GLOB 'sqlite_*') FROM sqlite_schema s WHERE s.type = 'table'";
+        static const char sql[] = "SELECT count(*), sum(name NOT GLOB 'sqlite_*') FROM sqlite_schema "
+                                  "WHERE type = 'table'";
+        declared_keys keys = {0};
         int code = sqlite3_prepare_v2(db, sql, -1, &stmt, NULL);
         if (code == SQLITE_OK)
                 code = sqlite3_step(stmt);
         if (code != SQLITE_ROW)
                 return error_of(db, code, problem);
         facts->has_tables = sqlite3_column_int(stmt, 0) != 0;
-        facts->has_foreign_keys = sqlite3_column_int(stmt, 1) != 0;
-        facts->tables = (uint32_t) sqlite3_column_int(stmt, 2);
+        facts->tables = (uint32_t) sqlite3_column_int(stmt, 1);
+        code = declared_keys_survey(db, &keys);
+        if (code != SQLITE_OK && code != SQLITE_ERROR)
+                return error_of(db, code, problem);
+        facts->needs_keys_choice = keys.cascading_count + keys.faulty_count > 0;
         return RQ_OK;
 }
 

@@ -89,7 +89,8 @@ static rq_err check_database(int fd, const archive_database *d, const char *path
                 memcpy(f->database.missing, facts.missing, sizeof facts.missing);
         f->database.tables += facts.tables;
         f->database.has_tables |= facts.has_tables;
-        f->database.has_foreign_keys |= facts.has_foreign_keys && !settings_have(&d->settings, DB_SETTING_FOREIGN_KEYS);
+        f->database.needs_keys_choice |=
+                facts.needs_keys_choice && !settings_have(&d->settings, DB_SETTING_FOREIGN_KEYS);
         return r;
 }
 

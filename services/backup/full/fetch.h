@@ -24,11 +24,21 @@ typedef struct fetch_source {
 typedef struct fetched {
         object_meta meta;
         unpacked content;
-        /* tables are those of all databases. has_foreign_keys: the default one has some, and its setting is unknown. */
+        /* tables are those of all databases. needs_keys_choice: not if an archive has the setting. */
         database_facts database;
         database_names names;
         const char *access_notice; /* of restored_access_notice() */
 } fetched;
+
+/* Such a backup is older than 0.8, or rqlite's, or has lost its metadata. Enforcing its keys could delete rows or
+ * refuse writes, so -fk decides, as it did then. */
+static inline bool fetched_lacks_keys_choice(const fetched *f) {
+        return f->database.needs_keys_choice && f->meta.keys == OBJECT_KEYS_UNKNOWN;
+}
+
+#define DATABASE_KEYS_ADVICE                                                                                           \
+        "This backup does not record whether foreign keys were enforced, so they are only if the nodes start with "    \
+        "-fk. To enforce them later, run rqctl foreign-keys on"
 
 static inline bool fetched_is_empty(const fetched *f) { return !f->database.has_tables; }
 

@@ -27,6 +27,7 @@ struct node_link {
         uint64_t ahead_bytes, unsent_credit; /* of that copy */
         uint64_t database_bytes;
         bool has_catalog;
+        object_keys keys;
         const char *store_fault;
         uint64_t interval_us;
         last_backups said, heard;
@@ -137,7 +138,9 @@ static rq_err on_status(void *arg, const ipc_frame *frame) {
         if (!json_is_integer(applied))
                 return RQ_EPROTO;
         const json_t *named = json_object_get(status, "databases");
+        const json_t *enforced = json_object_get(json_object_get(status, "foreign_keys"), "enforced");
         n->has_catalog = named != NULL;
+        n->keys = enforced == NULL ? OBJECT_KEYS_UNKNOWN : json_is_true(enforced) ? OBJECT_KEYS_ON : OBJECT_KEYS_OFF;
         n->database_bytes = node_link_named_bytes(status) +
                             (uint64_t) json_integer_value(json_object_get(files, "db_size")) +
                             (uint64_t) json_integer_value(json_object_get(files, "wal_size"));
@@ -191,6 +194,8 @@ const steady_clock *node_link_clock(const node_link *n) { return &n->clock; }
 const char *node_link_cluster(const node_link *n) { return n->cluster; }
 
 uint64_t node_link_database_bytes(const node_link *n) { return n->database_bytes; }
+
+object_keys node_link_keys(const node_link *n) { return n->keys; }
 
 bool node_link_has_catalog(const node_link *n) { return n->has_catalog; }
 

@@ -10,6 +10,7 @@
 #include "database_record.h"
 #include "last_backups.h"
 #include "loop/loop.h"
+#include "objects/object_store.h"
 
 typedef struct node_link node_link;
 
@@ -45,8 +46,10 @@ bool node_link_is_up(const node_link *link); /* rq-consensus and rq-store are th
 /* on_changed follows, unless false: rq-store isn't there, or it breaks off. */
 bool node_link_ask_changed(node_link *link);
 
-/* When on_changed was called last: the size of the databases, and whether the store had a catalog. */
+/* When on_changed was called last: the size of the databases, the default database's setting for foreign keys, and
+ * whether the store had a catalog. */
 uint64_t node_link_database_bytes(const node_link *link);
+object_keys node_link_keys(const node_link *link);
 bool node_link_has_catalog(const node_link *link);
 
 /* The size of the named databases in a status of rq-store. It includes free pages, except in version 0.4. */

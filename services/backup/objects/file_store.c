@@ -141,6 +141,7 @@ static void take_id(const json_t *noted, const char *path, bool is_dated, object
                 return;
         object_set_owner(meta, json_string_value(json_object_get(noted, "cluster")));
         object_set_timeline(meta, json_string_value(json_object_get(noted, "timeline")));
+        object_set_keys(meta, json_string_value(json_object_get(noted, "foreign_keys")));
 }
 
 /* False: it can't be read, or is about another object. */
@@ -177,6 +178,8 @@ static rq_err metadata_text(const char *path, const object_meta *meta, const obj
                 r = rq_buf_printf(text, ",\"cluster\":\"%s\"", meta->owner);
         if (r >= 0 && meta->timeline != 0)
                 r = rq_buf_printf(text, ",\"timeline\":\"%u\"", meta->timeline);
+        if (r >= 0 && object_keys_text(meta) != NULL)
+                r = rq_buf_printf(text, ",\"foreign_keys\":\"%s\"", object_keys_text(meta));
         if (r >= 0 && before != NULL)
                 r = rq_buf_append_text(text, ",\"before\":");
         if (r >= 0 && before != NULL)

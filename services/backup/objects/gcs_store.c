@@ -14,6 +14,7 @@
 #define SERVER "https://storage.googleapis.com"
 #define OWNER_KEY "rq-cluster"
 #define TIMELINE_KEY "rq-timeline"
+#define KEYS_KEY "rq-foreign-keys"
 #define ID_KEY "rqlite-auto-backup-id"
 
 enum {
@@ -195,6 +196,8 @@ static rq_err begin_session(gcs_put *put, rq_buf *problem) {
                                      : rq_buf_append_text(&body, "{}");
         if (r >= 0 && put->meta.has_id && put->meta.timeline != 0)
                 r = rq_buf_printf(&body, ",\"" TIMELINE_KEY "\":\"%u\"", put->meta.timeline);
+        if (r >= 0 && object_keys_text(&put->meta) != NULL)
+                r = rq_buf_printf(&body, ",\"" KEYS_KEY "\":\"%s\"", object_keys_text(&put->meta));
         if (r >= 0 && put->meta.has_id)
                 r = rq_buf_append_text(&body, "}}");
         if (r < 0)
@@ -319,6 +322,7 @@ static void read_meta(const json_t *item, object_meta *meta) {
                 meta->modified_ms = (int64_t) timegm(&tm) * 1000;
         object_set_owner(meta, json_string_value(json_object_get(json_object_get(item, "metadata"), OWNER_KEY)));
         object_set_timeline(meta, json_string_value(json_object_get(json_object_get(item, "metadata"), TIMELINE_KEY)));
+        object_set_keys(meta, json_string_value(json_object_get(json_object_get(item, "metadata"), KEYS_KEY)));
         if (id != NULL && id[0] >= '0' && id[0] <= '9') {
                 errno = 0;
                 meta->id = strtoull(id, &end, 10);

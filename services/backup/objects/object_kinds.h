@@ -37,6 +37,9 @@ struct object_put {
 void object_set_owner(object_meta *meta, const char *text);
 /* text: decimal, or NULL for timeline 0, which is not stored. */
 void object_set_timeline(object_meta *meta, const char *text);
+/* The text is "on" or "off". NULL: the setting is unknown, which is not stored. */
+void object_set_keys(object_meta *meta, const char *text);
+const char *object_keys_text(const object_meta *meta);
 
 /* The one line that the caller shows; comes to the error itself. */
 #define object_complain(problem, error, ...) (rq_buf_printf(problem, __VA_ARGS__) < 0 ? RQ_ENOMEM : (error))

@@ -73,6 +73,18 @@ void object_set_owner(object_meta *meta, const char *text) {
                 memcpy(meta->owner, text, size + 1);
 }
 
+const char *object_keys_text(const object_meta *meta) {
+        return !meta->has_id || meta->keys == OBJECT_KEYS_UNKNOWN ? NULL : meta->keys == OBJECT_KEYS_ON ? "on" : "off";
+}
+
+void object_set_keys(object_meta *meta, const char *text) {
+        meta->keys = OBJECT_KEYS_UNKNOWN;
+        if (text != NULL && strcmp(text, "on") == 0)
+                meta->keys = OBJECT_KEYS_ON;
+        else if (text != NULL && strcmp(text, "off") == 0)
+                meta->keys = OBJECT_KEYS_OFF;
+}
+
 void object_set_timeline(object_meta *meta, const char *text) {
         const unsigned long long timeline = text != NULL ? strtoull(text, NULL, 10) : 0;
         meta->timeline = timeline < UINT32_MAX ? (uint32_t) timeline : 0;

@@ -55,6 +55,8 @@ const char *object_place_silence(const object_place *place);
 
 enum { OBJECT_OWNER_BYTES = 40 };
 
+typedef enum object_keys { OBJECT_KEYS_UNKNOWN, OBJECT_KEYS_ON, OBJECT_KEYS_OFF } object_keys;
+
 typedef struct object_meta {
         uint64_t size;           /* when an object is put: the most bytes that it will have, about; 0: not known */
         int64_t modified_ms;     /* Unix time; not used when an object is put */
@@ -62,6 +64,7 @@ typedef struct object_meta {
         uint64_t id;             /* kept with the object, where rqlite keeps it: the index of a backup */
         char owner[OBJECT_OWNER_BYTES]; /* likewise, with an id: letters, digits and '-'; "": none is known */
         uint32_t timeline;       /* likewise: rises when the owner's ids fall, as after a rollback of its directory */
+        object_keys keys;        /* likewise: whether the default database enforced foreign keys */
 } object_meta;
 
 static inline uint64_t object_modified_us(const object_meta *meta) {

@@ -70,6 +70,8 @@ static rq_err make_headers(void *arg, rq_buf *list) {
         headers[n++] = (aws_header) { "x-amz-date", date };
         if (q->meta != NULL && q->meta->has_id && q->meta->owner[0] != '\0')
                 headers[n++] = (aws_header) { S3_OWNER_HEADER, q->meta->owner };
+        if (q->meta != NULL && object_keys_text(q->meta) != NULL)
+                headers[n++] = (aws_header) { S3_KEYS_HEADER, object_keys_text(q->meta) };
         if (q->meta != NULL && q->meta->has_id && q->meta->timeline != 0) {
                 (void) snprintf(timeline, sizeof timeline, "%u", q->meta->timeline);
                 headers[n++] = (aws_header) { S3_TIMELINE_HEADER, timeline };

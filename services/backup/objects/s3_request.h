@@ -7,6 +7,7 @@
 #include "objects/object_kinds.h"
 
 #define S3_OWNER_HEADER "x-amz-meta-rq-cluster"
+#define S3_KEYS_HEADER "x-amz-meta-rq-foreign-keys"
 #define S3_TIMELINE_HEADER "x-amz-meta-rq-timeline"
 #define S3_ID_HEADER "x-amz-meta-x-rqlite-auto-backup-id"
 

@@ -183,6 +183,8 @@ static void read_headers(const http_exchange *x, object_meta *meta, char version
                 object_set_owner(meta, text);
         if (rq_http_header(&x->response.headers, S3_TIMELINE_HEADER, text, sizeof text))
                 object_set_timeline(meta, text);
+        if (rq_http_header(&x->response.headers, S3_KEYS_HEADER, text, sizeof text))
+                object_set_keys(meta, text);
         if (!rq_http_header(&x->response.headers, "ETag", version, VERSION_BYTES))
                 version[0] = '\0';
 }

@@ -127,7 +127,7 @@ static void on_known_database(auto_restore *a) {
                               database_names_text(&a->fetched.names));
                 if (a->fetched.access_notice != NULL)
                         rq_log_warning("Automatic restore: %s", a->fetched.access_notice);
-                if (a->fetched.database.has_foreign_keys)
+                if (a->o.keys == OBJECT_KEYS_UNKNOWN && fetched_lacks_keys_choice(&a->fetched))
                         rq_log_notice(DATABASE_KEYS_ADVICE);
         } else if (a->starts_empty && a->settled && a->restored_count > 0) {
                 (void) snprintf(text, sizeof text,
@@ -292,6 +292,9 @@ static void on_switched(auto_restore *a, const node_answer *answer) {
 static void restore_access(auto_restore *a) {
         restored_access access;
         a->step = GRANTING;
+        const bool stays_off = a->o.keys == OBJECT_KEYS_UNKNOWN && fetched_lacks_keys_choice(&a->fetched);
+        settings_take_keys(&a->all.databases[0].settings, a->fetched.meta.keys,
+                           stays_off ? OBJECT_KEYS_OFF : a->o.keys);
         if (!restored_access_fill(&access, &a->all))
                 switch_settings(a, DEFAULT_DATABASE);
         else if (node_requests_change(a->node, &access.change) < 0)

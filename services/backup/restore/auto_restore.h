@@ -27,6 +27,7 @@ typedef struct auto_restore_options {
         const char *cluster;         /* as in choice_request */
         uint64_t timeout_us;         /* for fetching it; 0: as long as something comes */
         bool continue_on_failure;
+        object_keys keys;            /* -fk, for a backup that doesn't record the setting */
         void (*on_decided)(void *arg); /* once; not from auto_restore_new() */
         void *arg;
 } auto_restore_options;

@@ -226,11 +226,11 @@ static rq_err make_folder(const full_source *source, const char *data_dir, rq_bu
                 r = fetch_database(&source->object, part, NULL, &f, problem);
         if (r < 0)
                 return r;
-        r = node_folder_make(part, data_dir, problem);
+        r = node_folder_make(part, &f, data_dir, problem);
         (void) unlink(part);
         if (r >= 0)
                 say("Restored", source, &f, "", NULL);
-        if (r >= 0 && f.database.has_foreign_keys)
+        if (r >= 0 && fetched_lacks_keys_choice(&f))
                 (void) puts(DATABASE_KEYS_ADVICE);
         if (r >= 0)
                 warn(f.access_notice);

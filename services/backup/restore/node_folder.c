@@ -26,6 +26,7 @@ typedef struct writing {
         uint64_t database;     /* these three are of the one that is being loaded */
         const archive_database *member;
         uint64_t sent;
+        record_keys keys;      /* for the first record */
         record_header header;  /* of the last record */
         load_chunk chunk;
         uint32_t crc;
@@ -133,7 +134,9 @@ static rq_err write_access(writing *w) {
 /* The jump precedes the loads, so that no position of the old cluster falls among them. */
 static rq_err write_jump(writing *w) {
         const rq_uuid random = rq_uuid_random();
+        w->header.flags = (uint8_t) (RECORD_CRITICAL | w->keys);
         rq_err r = write_record(w, RECORD_NOOP, (rq_bytes) {0});
+        w->header.flags = RECORD_CRITICAL;
         w->header.skipped = index_jump_skipped(w->header.index, w->header.clock_us, rq_get_u64(random.bytes));
         if (r >= 0)
                 r = write_record(w, RECORD_CATALOG, index_jump_body());
@@ -166,19 +169,22 @@ static rq_err make_store(const folder_maker *m) {
         return made ? RQ_OK : rq_err_from_errno(errno);
 }
 
-rq_err node_folder_make(const char *database, const char *data_dir, rq_buf *problem) {
+rq_err node_folder_make(const char *database, const fetched *f, const char *data_dir, rq_buf *problem) {
         RQ_CLEANUP(folder_maker_done) folder_maker maker = { .data_fd = -1, .stage_fd = -1 };
         RQ_CLEANUP(writing_done) writing w = {
                 .told = { .fd = -1 }, .fd = open(database, O_RDONLY | O_CLOEXEC),
+                .keys = fetched_lacks_keys_choice(f) ? RECORD_KEYS_STAY : RECORD_KEYS_BY_DEFAULT,
                 .body = malloc(LOAD_CHUNK_HEADER_BYTES + LOAD_CHUNK_DATA_BYTES),
-                .header = { .kind = RECORD_LOAD_CHUNK, .flags = RECORD_CRITICAL, .feature_level = RECORD_FEATURE_LEVEL,
+                .header = { .kind = RECORD_LOAD_CHUNK, .feature_level = RECORD_FEATURE_LEVEL,
                             .term = 1, .clock_us = rq_clock_wall_us(), .database_id = rq_uuid_random() },
         };
         if (w.body == NULL)
                 return RQ_ENOMEM;
         rq_err r = w.fd < 0 ? rq_err_from_errno(errno) : archive_read(w.fd, false, &w.all, problem);
-        if (r >= 0)
+        if (r >= 0) {
+                settings_take_keys(&w.all.databases[0].settings, f->meta.keys, OBJECT_KEYS_UNKNOWN);
                 r = folder_maker_open(data_dir, &maker, problem);
+        }
         if (r >= 0)
                 r = make_store(&maker);
         if (r >= 0)

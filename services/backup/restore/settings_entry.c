@@ -1,5 +1,11 @@
 #include "restore/settings_entry.h"
 
+void settings_take_keys(database_settings *settings, object_keys recorded, object_keys chosen) {
+        const object_keys keys = recorded != OBJECT_KEYS_UNKNOWN ? recorded : chosen;
+        if (!settings_have(settings, DB_SETTING_FOREIGN_KEYS) && keys != OBJECT_KEYS_UNKNOWN)
+                settings_set(settings, DB_SETTING_FOREIGN_KEYS, keys == OBJECT_KEYS_ON);
+}
+
 bool settings_entry_fill(settings_entry *s, const database_settings *settings) {
         rq__sql_entry__init(&s->entry);
         rq__changes_switch__init(&s->changes);

@@ -4,6 +4,7 @@
 
 #include "base/database_settings.h"
 #include "log_entry.pb-c.h"
+#include "objects/object_store.h"
 
 /* It must not move once it is filled. The entry needs the feature level of version 0.4. */
 typedef struct settings_entry {
@@ -13,5 +14,8 @@ typedef struct settings_entry {
 
 /* False: no entry is needed. The settings that the catalog stores are not included. */
 bool settings_entry_fill(settings_entry *s, const database_settings *settings);
+
+/* Completes the default database's settings from the backup's metadata, or else from the operator's choice. */
+void settings_take_keys(database_settings *settings, object_keys recorded, object_keys chosen);
 
 #endif

@@ -240,7 +240,8 @@ static uint32_t next_timeline(const transfer *t) { return t->newest.timeline + (
 static rq_err begin_put(const transfer *t, object_store *store, const char *name, sealed_put **ret_put,
                         rq_buf *problem) {
         const char *key_file = t->config->target.encryption_key_file;
-        object_meta meta = { .has_id = true, .id = t->job.id, .timeline = next_timeline(t), .size = t->job.bytes };
+        object_meta meta = { .has_id = true, .id = t->job.id, .timeline = next_timeline(t), .size = t->job.bytes,
+                             .keys = t->job.keys };
         encryption_key key;
         memcpy(meta.owner, t->job.cluster, sizeof meta.owner);
         rq_err r = key_file != NULL ? encryption_key_read(key_file, &key, problem) : RQ_OK;

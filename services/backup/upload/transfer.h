@@ -26,6 +26,7 @@ typedef struct transfer_job {
         uint64_t id;                           /* of the backup */
         uint64_t index;                        /* of the copy: no earlier backup of this cluster has an id above it */
         uint64_t bytes;                        /* of the database, about */
+        object_keys keys;                      /* read after the copy began; a later switch causes another backup */
         bool forced;                           /* goes on if another cluster's backup can't be kept */
         bool is_partial;                       /* it has a name of its own, and replaces no whole backup */
 } transfer_job;

@@ -252,7 +252,7 @@ static void date(uploader *u) {
         u->step = STEP_SENDING;
         begin_job(u, (transfer_job) { .kind = TRANSFER_UPLOAD, .id = u->copy_id, .index = u->copy_index,
                                       .bytes = node_link_database_bytes(u->node), .forced = u->forced,
-                                      .is_partial = u->omitted[0] != '\0' });
+                                      .keys = node_link_keys(u->node), .is_partial = u->omitted[0] != '\0' });
 }
 
 /* --- events --------------------------------------------------------------------------------- */

@@ -228,20 +228,6 @@ static void warn_if_modified(const session *s, const char *name, const struct st
                                    "programs that write to it, or load a copy", name);
 }
 
-/* A SQLite file doesn't record whether its application has enforced foreign keys. A user who may not query gets no
- * warning. */
-static void warn_of_unenforced_keys(session *s) {
-        static const char sql[] = "SELECT 1 FROM pragma_foreign_keys AS p, sqlite_schema AS s WHERE NOT p.foreign_keys "
-                                  "AND s.type = 'table' AND s.rootpage > 0 AND "
-                                  "EXISTS (SELECT 1 FROM pragma_foreign_key_list(s.name)) LIMIT 1";
-        RQ_CLEANUP(http_answer_done) http_answer answer = {0};
-        RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
-        const json_value *rows = json_member(node_sql_read(s, rq_bytes_text(sql), true, &answer, &tree), "values");
-        if (rows != NULL && rows->first != NULL)
-                session_warning(s, "the file has foreign keys, but this database does not enforce them. To enforce "
-                                   "them, run rqctl foreign-keys on");
-}
-
 static void say_load_result(session *s, http_answer *answer, rq_bytes path, const char *name, const char *done) {
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root = NULL, *results, *error = NULL, *rows = NULL;
@@ -269,7 +255,7 @@ static void say_load_result(session *s, http_answer *answer, rq_bytes path, cons
         }
         /* Only SQL and rows have a result. */
         const bool is_database = results == NULL || results->first == NULL,
-                   is_sql = !is_database && rq_bytes_equal(path, rq_bytes_text("db/load"));
+                   is_sql = !is_database && !contains(path, "table=");
         if (is_sql && !s->as_rqlite)
                 done = "SQL file loaded successfully.";
         if (s->as_rqlite && error == NULL && rows != NULL)
@@ -281,8 +267,12 @@ static void say_load_result(session *s, http_answer *answer, rq_bytes path, cons
                                rq_bytes_equal(rows->text, rq_bytes_text("1")) ? "" : "s", target_database_find(s).note);
         else if (error == NULL)
                 (void) fprintf(session_notes(s), "%s%s\n", done, target_database_find(s).note);
-        if (is_database && !s->as_rqlite)
-                warn_of_unenforced_keys(s);
+}
+
+bool load_has_results(const http_answer *answer) {
+        static const char results[] = "{\"results\":[";
+        return answer->status == 400 && answer->body.size >= strlen(results) &&
+               memcmp(answer->body.data, results, strlen(results)) == 0;
 }
 
 void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, const char *done) {
@@ -308,7 +298,7 @@ void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, 
                                        .endless = true };
         http_send(&s->http, &request, &answer);
         s->schema_version++;
-        if (answer.status != 200) {
+        if (answer.status != 200 && !load_has_results(&answer)) {
                 session_refused(s, &answer, true);
                 say_remedy(s, rq_buf_bytes(&answer.body));
                 return;

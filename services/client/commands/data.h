@@ -15,6 +15,8 @@ bool backup_may_replace(session *s, const char *name);
 /* Refuses a SQLite file whose WAL or journal has part of its database. False after a message. As rqlite's shell, which
  * loads such a file, it only warns. */
 bool load_file_is_whole(session *s, const char *name);
+/* Whether this is the response to a load in which a statement has failed: status 400, with the error in the results. */
+bool load_has_results(const http_answer *answer);
 /* Sends a file to path of the node, without its first rows (skip), and shows the answer. */
 void load_file(session *s, rq_bytes path, const char *name, unsigned long skip, const char *done);
 

@@ -132,7 +132,7 @@ static void check_fk_flag(findings *f, const rq_config *config) {
                         continue;
                 }
                 const bool was = (rq_get_u32(bytes + at + STATE_SECTION_BYTES) & STATE_FOREIGN_KEYS) != 0;
-                if (was != rq_config_bool(config, "fk"))
+                if (was != (rq_config_is_set(config, "fk") && rq_config_bool(config, "fk")))
                         finding_remedy(
                                 findings_add(f, check, CRITICAL_AS(config_invalid),
                                              "the database in %s was created with -fk=%s, not %s: the next start will "

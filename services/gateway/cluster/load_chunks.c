@@ -13,6 +13,7 @@
 #include "messages/statement.h"
 #include "request/permit.h"
 #include "request/reasons.h"
+#include "sql_rules.h"
 
 enum { CHUNK_PATIENCE_US = 60 * 1000 * 1000 };
 enum { POLL_FIRST_MS = 20, POLL_MAX_MS = 1000 };
@@ -42,6 +43,8 @@ static rq_err send_message(exchange *ex, ipc_link *link, uint64_t timeout_us) {
                 message.data = rq_buf_bytes(&l->sent);
                 message.chunk.last = is_last;
                 message.chunk.ignores_read_only = l->mode == LOAD_FORCED;
+                message.chunk.as_is = (l->has_force || l->on_loaded != NULL) &&
+                                      sql_rules_at(l->gw->node.feature_level).loads_check_foreign_keys;
                 message.chunk.principal = permit_rights(ex);
                 if (l->number == 0 || is_last)
                         message.chunk.key = rq_buf_bytes(&l->key);

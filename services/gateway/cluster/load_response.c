@@ -9,9 +9,17 @@
 #include "json/json_seconds.h"
 #include "load_chunk.h"
 #include "request/answers.h"
-#include "request/audit.h"
 #include "request/tally.h"
 #include "request/warnings.h"
+
+/* Of a failed statement. Its message cannot contain this text, because the quotes would be escaped. */
+static error_code code_of(rq_bytes results) {
+        static const char member[] = "\",\"code\":\"";
+        const uint8_t *end = results.data + results.size;
+        const uint8_t *at = memmem(results.data, results.size, member, strlen(member));
+        const uint8_t *name = at != NULL ? at + strlen(member) : end, *quote = memchr(name, '"', (size_t) (end - name));
+        return quote != NULL ? error_code_parse(rq_bytes_of(name, (size_t) (quote - name))) : ERROR_SQLITE_ERROR;
+}
 
 /* The store has written the document up to the end of "results". */
 static void respond(load *l, rq_bytes results) {
@@ -25,11 +33,11 @@ static void respond(load *l, rq_bytes results) {
         }
         n += warnings_json(l->client, tail + n);
         tail[n++] = '}';
-        if (results.size >= strlen(failed) && memcmp(results.data, failed, strlen(failed)) == 0) {
+        const bool has_failed = results.size >= strlen(failed) && memcmp(results.data, failed, strlen(failed)) == 0;
+        if (has_failed)
                 tally_failure(l->client, ERROR_UNCLASSIFIED);
-                audit_failure(l->client->conn);
-        }
-        const http_head head = { .status = 200, .content_type = API_JSON, .served_by = true,
+        const http_head head = { .status = has_failed ? 400 : 200, .content_type = API_JSON, .served_by = true,
+                                 .error = has_failed ? code_of(results) : ERROR_NONE,
                                  .index = l->client->op->outcome.index };
         http_answer(load_leave_client(l), &head, results, rq_bytes_of(tail, n));
 }

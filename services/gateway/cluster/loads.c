@@ -139,6 +139,7 @@ load *load_new(exchange *client, const load_input *input, size_t bytes, load_mod
         l->gw = client->gw;
         l->input = input;
         l->mode = mode;
+        l->has_force = client->params.force;
         l->nothing_done = "nothing was loaded";
         if (refuses_request(client, mode)) {
                 load_free(l);

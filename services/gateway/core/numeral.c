@@ -46,7 +46,7 @@ static bool fits_real(rq_bytes number) {
 static numeral integer_of(rq_bytes digits, bool is_negative) {
         const char *largest = is_negative ? "9223372036854775808" : "9223372036854775807";
         if (digits.size <= DBL_DIG)
-                return is_negative && digits.data[0] == '0' ? NUMERAL_NONE : NUMERAL_INTEGER;
+                return NUMERAL_INTEGER;
         const bool fits = digits.size < INTEGER_DIGITS_MAX ||
                           (digits.size == INTEGER_DIGITS_MAX && memcmp(digits.data, largest, digits.size) <= 0);
         return fits ? NUMERAL_LONG_INTEGER : NUMERAL_NONE;
@@ -67,16 +67,18 @@ static numeral scientific_of(rq_bytes text, size_t at, bool has_point) {
 }
 
 numeral numeral_of(rq_bytes text) {
-        const bool is_negative = text.size > 0 && text.data[0] == '-';
-        if (is_negative)
+        const bool is_negative = text.size > 0 && text.data[0] == '-', has_plus = text.size > 0 && text.data[0] == '+';
+        if (is_negative || has_plus)
                 text = rq_bytes_of(text.data + 1, text.size - 1);
         const size_t whole = skip_digits(text, 0);
-        if (whole == 0 || (whole > 1 && text.data[0] == '0'))
+        if (text.size == 0 || (whole > 1 && text.data[0] == '0'))
                 return NUMERAL_NONE;
+        if (whole == text.size && has_plus)
+                return whole <= DBL_DIG ? NUMERAL_WITH_PLUS : NUMERAL_NONE;
         if (whole == text.size)
                 return integer_of(text, is_negative);
         const size_t end = text.data[whole] == '.' ? skip_digits(text, whole + 1) : whole;
-        if (end == whole + 1)
+        if (whole == 0 && end <= 1) /* no digit */
                 return NUMERAL_NONE;
         if (end < text.size)
                 return scientific_of(text, end, end > whole);

@@ -1,7 +1,6 @@
 #include "csv/csv_notation.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "core/numeral.h"
 
@@ -19,7 +18,7 @@ enum {
         NOT_A_LIST     = 1 << 10, /* 1.234,5 and 3,05, unlike 3,5, cannot be a list of integers */
 };
 
-enum { REAL_DIGITS_MAX = 15, WHOLE_PARTS = 64 };
+enum { REAL_DIGITS_MAX = 15 };
 
 static bool has(const csv_notation *c, unsigned any_of) { return (c->seen & any_of) != 0; }
 
@@ -29,17 +28,9 @@ static bool is_inexact(const char *number) {
 }
 
 /* number: the value with its decimal comma replaced by a point. */
-static void add_decimal_comma(csv_notation *c, const char *number) {
+static bool has_padded_fraction(const char *number) {
         const char *fraction = strchr(number, '.') + 1;
-        const size_t decimals = strlen(fraction);
-        const unsigned long whole = strtoul(number, NULL, 10);
-        const uint64_t bit = number[0] != '-' && whole < WHOLE_PARTS ? UINT64_C(1) << whole : 0;
-        if (decimals > 1 && fraction[0] == '0')
-                c->seen |= NOT_A_LIST;
-        if (decimals == 1)
-                c->one_decimal |= bit;
-        else if (fraction[decimals - 1] == '0')
-                c->trailing_zero |= bit;
+        return fraction[0] == '0' && fraction[1] != '\0';
 }
 
 /* The common case, which needs no second reading. */
@@ -74,8 +65,8 @@ void csv_notation_add(csv_notation *column, rq_bytes value) {
         else
                 column->seen |= (comma ? EITHER_COMMA : 0) | (point ? EITHER_POINT : 0);
         column->seen |= (comma ? HAS_COMMA : 0) | (comma && (point || has_exponent) ? NOT_A_LIST : 0);
-        if (comma && !fits_point && !has_exponent)
-                add_decimal_comma(column, by_comma);
+        if (comma && !fits_point && !has_exponent && has_padded_fraction(by_comma))
+                column->seen |= NOT_A_LIST;
         if (!has(column, NOT_PLAIN) && memmem(value.data, value.size, number, strlen(number)) == NULL) {
                 column->seen |= NOT_PLAIN;
                 (void) snprintf(column->example, sizeof column->example, "%.*s", (int) value.size,
@@ -88,10 +79,8 @@ static load_rows_notation notation_of(const csv_notation *c, bool file_uses_comm
         if (!has(c, NOT_PLAIN))
                 return LOAD_ROWS_PLAIN;
         if (has(c, COMMA_ONLY)) {
-                /* Next to 3,1 the value 3,10 may be a section or a verse. */
-                const bool may_be_numbering = (c->one_decimal & c->trailing_zero) != 0 && !has(c, NOT_A_LIST);
                 const bool has_points = has(c, POINT_ONLY) || (has(c, EITHER_POINT) && !has(c, POINT_GROUPS));
-                return may_be_numbering || has_points ? LOAD_ROWS_AMBIGUOUS : LOAD_ROWS_COMMA;
+                return has_points ? LOAD_ROWS_AMBIGUOUS : LOAD_ROWS_COMMA;
         }
         if (!has(c, EITHER_COMMA) || has(c, COMMA_GROUPS))
                 return LOAD_ROWS_POINT;

@@ -9,8 +9,7 @@
 /* The evidence from one column. Starts as all zeros. */
 typedef struct csv_notation {
         unsigned seen;
-        uint64_t one_decimal, trailing_zero; /* a bit for each whole part of values such as 3,9 and 3,10 */
-        char example[CSV_NUMBER_BYTES];      /* the first value that SQLite would not read as a number */
+        char example[CSV_NUMBER_BYTES]; /* the first value that SQLite would not read as a number */
 } csv_notation;
 
 void csv_notation_add(csv_notation *column, rq_bytes value);

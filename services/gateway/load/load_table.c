@@ -148,8 +148,8 @@ rq_err load_table_end(load_table *t, rq_buf *out) {
                                : t->csv != NULL ? csv_reader_end(t->csv) | LOAD_ROWS_UNTYPED
                                                 : 0u;
         t->is_done = true;
-        return rows_writer_finish(t->rows, out, t->bytes, rq_buf_bytes(&t->name),
-                                  flags | (t->skips ? LOAD_ROWS_SKIPS : 0u));
+        const unsigned chosen = (t->skips ? LOAD_ROWS_SKIPS : 0u) | (t->options.is_literal ? LOAD_ROWS_KEEPS_TEXT : 0u);
+        return rows_writer_finish(t->rows, out, t->bytes, rq_buf_bytes(&t->name), flags | chosen);
 }
 
 static rq_err check_numbers(const load_table *t, char problem[static LOAD_TABLE_PROBLEM_BYTES]) {

@@ -12,7 +12,6 @@
 #include "size_limit.h"
 
 enum {
-        VERSIONS = 64, /* whole parts that a version may have */
         FRAME_BYTES        = 5,
         FAULT_BYTES        = 160,
         SHOWN_BYTES        = 32, /* of a name or a value in it */
@@ -25,9 +24,8 @@ typedef struct column {
         bool is_declared; /* as numeric */
         bool has_text, has_integer, has_long_integer, has_real, has_blob;
         bool has_code; /* NUMERAL_OR_CODE: a number only among fractions */
+        bool has_plus, has_minus; /* +4930 may be a phone number, but not among fractions or negative numbers */
         bool has_inexact_integer; /* of JSON: a REAL would be another number */
-        /* Whole parts, a bit each, of numbers such as 3.9, and of those such as 3.10: versions have both. */
-        uint64_t short_of, cut_of;
         char grouped[sizeof "-123.456"]; /* one that may be 123456; empty: none */
         bool has_fraction, has_decimal_comma; /* 1.25, 1,25 */
         load_rows_notation notation;
@@ -197,22 +195,16 @@ static bool is_decimal_comma(rq_bytes text) {
         return comma > 0 && comma + 1 < text.size && text.size - comma - 1 != GROUP_DIGITS;
 }
 
-/* 1.200 may be 1200. 1.50 is 1.5, as people write prices, but next to 3.9, 3.10 is a version. */
-static void look_at_decimal(column *c, rq_bytes text, bool may_be_version) {
-        const size_t from = text.data[0] == '-';
-        size_t point = from;
-        unsigned whole = 0;
-        for (; text.data[point] != '.'; point++)
-                if (whole < VERSIONS)
-                        whole = whole * 10 + text.data[point] - '0';
-        const size_t decimals = text.size - point - 1;
-        const bool may_be_group = decimals == GROUP_DIGITS && point - from <= GROUP_DIGITS && text.data[from] != '0';
+/* 1.200 may be 1200, unless the decimal sign is known. */
+static void look_at_decimal(column *c, rq_bytes text, bool is_sign_unknown) {
+        const size_t from = text.data[0] == '-' || text.data[0] == '+';
+        const size_t point = (size_t) ((const uint8_t *) memchr(text.data, '.', text.size) - text.data);
+        const size_t digits = point - from, decimals = text.size - point - 1;
+        const bool may_be_group = decimals == GROUP_DIGITS && digits > 0 && digits <= GROUP_DIGITS &&
+                                  text.data[from] != '0';
         c->has_fraction |= !may_be_group;
-        if (may_be_group && may_be_version && c->grouped[0] == '\0')
+        if (may_be_group && is_sign_unknown && c->grouped[0] == '\0')
                 (void) snprintf(c->grouped, sizeof c->grouped, "%.*s", (int) text.size, (const char *) text.data);
-        const uint64_t bit = may_be_version && whole < VERSIONS ? UINT64_C(1) << whole : 0;
-        c->short_of |= decimals == 1 ? bit : 0;
-        c->cut_of |= decimals > 1 && text.data[text.size - 1] == '0' ? bit : 0;
         c->has_real = true;
 }
 
@@ -225,14 +217,16 @@ static rq_bytes without_spaces(rq_bytes text) {
 }
 
 /* Narrows the types that a new column can have. */
-static void look_at(column *c, rq_bytes text, bool may_be_version) {
+static void look_at(column *c, rq_bytes text, bool is_sign_unknown) {
         text = without_spaces(text); /* SQLite skips them */
+        c->has_minus |= text.size > 0 && text.data[0] == '-';
         switch (numeral_of(text)) {
         case NUMERAL_INTEGER: c->has_integer = true; break;
         case NUMERAL_LONG_INTEGER: c->has_long_integer = true; break;
-        case NUMERAL_DECIMAL: look_at_decimal(c, text, may_be_version); break;
+        case NUMERAL_DECIMAL: look_at_decimal(c, text, is_sign_unknown); break;
         case NUMERAL_SCIENTIFIC: c->has_real = true; break;
         case NUMERAL_OR_CODE: c->has_code = true; break;
+        case NUMERAL_WITH_PLUS: c->has_plus = true; break;
         case NUMERAL_NONE:
                 c->has_text = true;
                 c->has_decimal_comma = is_decimal_comma(text);
@@ -387,7 +381,7 @@ static load_rows_type type_of(const column *c) {
         if (c->is_declared && !c->has_text && !(c->has_long_integer && c->has_real))
                 return c->has_real || c->has_code ? LOAD_ROWS_OF_REAL : LOAD_ROWS_OF_INTEGER;
         if (c->has_text || !has_number || (c->has_long_integer && c->has_real) || (c->has_code && !c->has_real) ||
-            (c->short_of & c->cut_of) != 0)
+            (c->has_plus && !c->has_real && !c->has_minus))
                 return LOAD_ROWS_OF_TEXT;
         return c->has_real ? LOAD_ROWS_OF_REAL : LOAD_ROWS_OF_INTEGER;
 }

@@ -8,6 +8,7 @@
 #include "base/cleanup.h"
 #include "client/commands/data.h"
 #include "client/session/other_databases.h"
+#include "task/tasks.h"
 
 static name_list list_untouched(const loading *l) {
         name_list untouched = {0};
@@ -71,6 +72,14 @@ static bool prepare(loading *l, const char *name) {
         if (!a->is_single)
                 load_access_warn_of_grants(l->control, a);
         return (!a->is_single || may_load_single(l)) && is_agreed(l, name);
+}
+
+void control_load(control *c, int count, char **words) {
+        (void) count;
+        load_file(&c->s, rq_bytes_text(c->databases.force ? "db/load?force" : "db/load"), words[1], 0,
+                  "Database restored successfully.");
+        if (!c->s.failed && c->s.style.form == ROWS_JSON)
+                control_done(c, "%s", "");
 }
 
 static void warn(const loading *l) {

@@ -90,8 +90,9 @@ static bool set_all(loading *l, const json_value *existing) {
         return true;
 }
 
-static bool upload(loading *l, const json_value *existing) {
-        const char *action = switch_is_on_in(existing, DB_SETTING_READ_ONLY) ? "/db/load?force" : "/db/load";
+/* A restore must accept what was backed up, also into a read-only database. */
+static bool upload(loading *l) {
+        const char *action = "/db/load?force";
         char path[PATH_BYTES];
         FILE *member = archive_file_member(&l->file, l->current);
         if (member == NULL) {
@@ -128,7 +129,7 @@ static const char *load_current(loading *l) {
         const uint64_t old_limit = document_number(json_member(existing, "size_limit"));
         if (existing == NULL && !create(l))
                 return l->is_uncertain ? "may have been created empty" : "was not restored";
-        if ((old_limit != 0 && !set(l, DB_SETTING_SIZE_LIMIT, 0)) || !upload(l, existing))
+        if ((old_limit != 0 && !set(l, DB_SETTING_SIZE_LIMIT, 0)) || !upload(l))
                 return revert(l, existing == NULL, old_limit);
         return set_all(l, existing) ? NULL : "is loaded, but lacks some of its settings";
 }

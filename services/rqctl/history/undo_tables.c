@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/table_list.h"
+#include "client/commands/data.h"
 #include "client/core/statements.h"
 #include "client/show/text.h"
 #include "client/sql/moments.h"
@@ -230,10 +231,17 @@ static bool load(control *c, const dropped_table *tables, size_t count) {
                 session_refused(&c->s, &saved, false);
                 return false;
         }
-        http_send(&c->s.http,
-                  &(http_request) { .method = "POST", .path = rq_bytes_text("db/load"), .upload = file,
-                                    .type = "application/octet-stream", .endless = true }, &loaded);
-        if (loaded.status != 200) {
+        http_request load = { .method = "POST", .path = rq_bytes_text("db/load"), .upload = file,
+                              .type = "application/octet-stream", .endless = true };
+        http_send(&c->s.http, &load, &loaded);
+        /* The table is the database's own, so it returns as it was. Forcing at once would ignore read-only mode. */
+        if (loaded.status == 400 && !load_has_results(&loaded) && fseek(file, 0, SEEK_SET) == 0) {
+                http_answer_done(&loaded);
+                loaded = (http_answer) {0};
+                load.path = rq_bytes_text("db/load?force");
+                http_send(&c->s.http, &load, &loaded);
+        }
+        if (loaded.status != 200 && !load_has_results(&loaded)) {
                 session_refused(&c->s, &loaded, true);
                 return false;
         }

@@ -256,9 +256,7 @@ static void say_next(const new_cluster *k, const char *typed_folder, bool is_new
                                n->id, n->id, folder, n->id);
         else if (is_new && !k->secure)
                 (void) fprintf(out, "\nThe cluster has no authentication: anyone who can reach it has full access. "
-                                    "Use rqctl init --secure, or see -auth in rqd(8).\n"
-                                    "Foreign keys are not enforced by default. To enforce them, run: rqctl -s https "
-                                    "-c %s/clients-ca.pem -H %s foreign-keys on\n", folder, first);
+                                    "Use rqctl init --secure, or see -auth in rqd(8).\n");
 }
 
 static bool understand(new_cluster *k, int count, char **words) {

@@ -150,6 +150,7 @@ void control_backups_now(control *c, int count, char **words);
 void control_backups_verify(control *c, int count, char **words);
 void control_backups_restore(control *c, int count, char **words);
 void control_backup_all(control *c, int count, char **words);
+void control_load(control *c, int count, char **words);
 void control_load_all(control *c, int count, char **words);
 void control_restore(control *c, int count, char **words);
 void control_history(control *c, int count, char **words);

@@ -5,6 +5,7 @@
 
 #include "base/cleanup.h"
 #include "base/sql_split.h"
+#include "client/commands/data.h"
 #include "client/core/answer_tree.h"
 #include "client/core/statements.h"
 
@@ -224,7 +225,7 @@ static void say_error(session *s, const json_value *error) {
 static void say_result(session *s, http_answer *answer) {
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root = NULL;
-        if (answer->status != 200) {
+        if (answer->status != 200 && !load_has_results(answer)) {
                 session_refused(s, answer, true);
                 return;
         }

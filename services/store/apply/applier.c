@@ -339,8 +339,9 @@ static rq_err commit(applier *a, const batch *b) {
         }
         if (b->forgets)
                 applier_forget(a);
-        if (b->switches_keys) {
+        if (b->switches_keys)
                 follow_foreign_keys(a);
+        if (b->switches_keys && next->index > 1) {
                 files_checkpoint_soon(a->files); /* snapshots are made of checkpoints */
                 rq_log_notice("Foreign keys are %s after log entry %" PRIu64,
                               next->foreign_keys.enforced ? "enforced" : "not enforced", next->index);
@@ -493,6 +494,16 @@ static void switch_foreign_keys(applier *a, const record *rec, batch *b, bool on
         b->switches_keys = true;
 }
 
+/* Nothing precedes a cluster's first record, so there is no change to report. */
+static void take_initial_keys(const applier *a, const record *rec, batch *b) {
+        const record_keys keys = rec->header.flags & RECORD_KEYS_MASK;
+        if (keys == RECORD_KEYS_STAY || rec->header.index != 1 || a->options.named)
+                return;
+        foreign_keys_switch(&b->next.foreign_keys, files_foreign_keys(a->files), keys != RECORD_KEYS_OFF);
+        b->next.foreign_keys.is_default = keys == RECORD_KEYS_BY_DEFAULT;
+        b->switches_keys = true;
+}
+
 /* Applies one record inside the transaction at hand, or, if alone, with transactions of its own.
  * Keeps its result. RQ_ECANCELED: a statement has ended the transaction, so the record must run alone. */
 static rq_err apply_record(applier *a, const record *rec, batch *b) {
@@ -548,6 +559,7 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
         }
         if (outcome.foreign_keys != RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_STAY)
                 switch_foreign_keys(a, rec, b, outcome.foreign_keys == RQ__FOREIGN_KEYS_SWITCH__FOREIGN_KEYS_ON);
+        take_initial_keys(a, rec, b);
         if (rise_changed)
                 b->written_index = rec->header.index;
         advance(a, b, rec, &outcome);

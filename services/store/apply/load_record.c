@@ -16,6 +16,7 @@
 #include "load/sql_load.h"
 #include "log/log.h"
 #include "log/log_fields.h"
+#include "sql_rules.h"
 #include "sqlite/connection.h"
 
 /* A record of a load, and what it comes to. */
@@ -36,6 +37,17 @@ typedef struct load_record {
 
 static const char no_results[] = "{\"results\":[]";
 
+/* A restore must accept what was backed up. The load of rqd restore has no gateway, and that of -auto-restore is only
+ * for a new database. */
+static load_demands demands_of(const load_record *l) {
+        const sql_rules rules = sql_rules_at(l->a->entry.level);
+        if (l->chunk.as_is || l->chunk.only_new || rq_uuid_is_zero(&l->chunk.incarnation))
+                return (load_demands) {0};
+        return (load_demands) { .working_keys = rules.loads_check_foreign_keys && entry_foreign_keys(&l->a->entry),
+                                .chosen_keys = rules.loads_check_foreign_keys && l->b->next.foreign_keys.is_default,
+                                .matching_indexes = rules.loads_refuse_wrong_data };
+}
+
 /* All chunks of a database file are here: makes it the database. */
 static rq_err replace_database(load_record *l) {
         applier *a = l->a;
@@ -43,6 +55,9 @@ static rq_err replace_database(load_record *l) {
         statements_forget(a->entry.statements);
         const db_verify_rules rules = applier_rules_of_files(a);
         rq_err r = load_staging_verify(a->staging, &rules, l->problem);
+        const load_demands demands = demands_of(l);
+        if (r >= 0 && l->problem[0] == '\0')
+                r = load_judge_file(a->files, load_staging_path(a->staging), &demands, &a->entry.pulse, l->problem);
         if (r >= 0 && l->problem[0] == '\0' && l->asked)
                 schema_checks_of_file(a->files, load_staging_path(a->staging), &l->warnings);
         a->staged = r >= 0 && l->problem[0] == '\0' && may_swap && load_staging_may_swap(a->staging) &&
@@ -64,9 +79,10 @@ static rq_err run_sql(load_record *l) {
         sql_load_outcome outcome;
         const uint64_t started_ns = rq_clock_mono_ns();
         json_writer *json = l->asked || l->chunk.key.size > 0 ? l->a->entry.json : NULL;
+        const load_demands demands = demands_of(l);
         l->a->entry.functions.pulse = &l->a->entry.pulse;
         rq_err r = sql_load_run(&l->a->entry, &l->rec->header, load_staging_fd(l->a->staging),
-                                store_state_changed_index(&l->b->next), json, &outcome);
+                                store_state_changed_index(&l->b->next), &demands, json, &outcome);
         l->a->entry.functions.pulse = NULL;
         if (r < 0)
                 return r;

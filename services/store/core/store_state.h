@@ -8,11 +8,12 @@
 
 #include "base/rng.h"
 
-/* Until the first switch, the database's store_settings decide, and the other two members are false. */
+/* Until the first switch, the database's store_settings decide, and the other members are false. */
 typedef struct foreign_keys_state {
         bool switched;  /* an entry has set the enforcement of foreign keys */
         bool enforced;  /* by the last such entry */
         bool initially; /* in the entries before the first one */
+        bool is_default; /* only the bootstrap has set it, without -fk */
 } foreign_keys_state;
 
 /* created_with: store_settings.foreign_keys. */

@@ -15,7 +15,7 @@
 #include "disk/wanted.h"
 #include "feature_levels.h"
 #include "log/log.h"
-#include "sqlite/declared_keys.h"
+#include "database/declared_keys.h"
 #include "log/log_fields.h"
 #include "record.h"
 #include "size_limit.h"

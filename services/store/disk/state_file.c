@@ -54,10 +54,12 @@ static rq_err append_section(rq_buf *bytes, uint32_t tag, const void *data, size
 #define KEYS_ENFORCED_BIT  (UINT64_C(1) << 61)
 #define KEYS_INITIALLY_BIT (UINT64_C(1) << 60)
 #define FOLLOWS_RESET_BIT  (UINT64_C(1) << 59)
+#define KEYS_DEFAULT_BIT   (UINT64_C(1) << 58)
 
 static uint64_t bits_of(foreign_keys_state keys) {
         return keys.switched ? KEYS_SWITCHED_BIT | (keys.enforced ? KEYS_ENFORCED_BIT : 0) |
-                                       (keys.initially ? KEYS_INITIALLY_BIT : 0)
+                                       (keys.initially ? KEYS_INITIALLY_BIT : 0) |
+                                       (keys.is_default ? KEYS_DEFAULT_BIT : 0)
                              : 0;
 }
 
@@ -82,12 +84,13 @@ void state_position_get(const uint8_t p[static STATE_POSITION_BYTES], store_stat
         position->idle_entries = (uint64_t) (rq_get_u32(p + 32) >> 8) << 32 | rq_get_u32(p + 36);
         memcpy(position->database_id.bytes, p + 40, RQ_UUID_BYTES);
         const uint64_t shared = rq_get_u64(p + 56);
-        position->changes_from = shared & (FOLLOWS_RESET_BIT - 1);
+        position->changes_from = shared & (KEYS_DEFAULT_BIT - 1);
         position->follows_reset = (shared & FOLLOWS_RESET_BIT) != 0;
         position->history = (shared & HISTORY_BIT) != 0;
         position->foreign_keys = (foreign_keys_state) { .switched = (shared & KEYS_SWITCHED_BIT) != 0,
                                                         .enforced = (shared & KEYS_ENFORCED_BIT) != 0,
-                                                        .initially = (shared & KEYS_INITIALLY_BIT) != 0 };
+                                                        .initially = (shared & KEYS_INITIALLY_BIT) != 0,
+                                                        .is_default = (shared & KEYS_DEFAULT_BIT) != 0 };
 }
 
 static void put_folder(uint8_t *p, const state_file *state) {

@@ -8,7 +8,6 @@
 #include "core/sql_start.h"
 #include "core/sql_text.h"
 #include "execute/alter_column.h"
-#include "execute/unenforced_keys.h"
 #include "sqlite/connection.h"
 #include "sqlite/insert_values.h"
 
@@ -44,8 +43,6 @@ static void run_prepared(load_run *run, statement *st) {
                 capture_statement(c->capture, st->stmt, schema);
         if (records_header && code == SQLITE_DONE)
                 capture_header(c->capture, c->db, header);
-        if (st->changes_schema && code == SQLITE_DONE)
-                unenforced_keys_look(c, sqlite3_sql(st->stmt));
         if (code != SQLITE_DONE && c->functions.budget_exhausted)
                 load_judge(run->problem, SQLITE_INTERRUPT,
                            "statement exceeded the step budget of a write (-write-step-budget)");

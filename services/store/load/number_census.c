@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 
 enum { NAME_BYTES = 32, SHOWN_NAME_BYTES = 24, EXAMPLE_BYTES = 21, MARKER_BYTES_MAX = 16 };
+enum { NAMES_BYTES = 200, ADVICE_BYTES = 320 };
 
 typedef enum value_kind {
         SEEN_NUMBER,  /* stored as a number, if the column allows */
@@ -88,7 +89,7 @@ static value_kind kind_of_text(rq_bytes text, const column_needs *needs) {
         const uint8_t first = text.data[0];
         if (is_simple_number(text)) {
                 const bool is_code = first == '+' || (first == '0' && text.size > 1 && is_digit(text.data[1]));
-                return is_code ? SEEN_CODE : first == '.' ? SEEN_POINT : SEEN_PLAIN;
+                return is_code ? SEEN_CODE : SEEN_PLAIN;
         }
         const bool may_be_number = is_digit(first) || first == '-';
         const bool fits_point = may_be_number && csv_number_read(text, '.', by_point),
@@ -134,6 +135,12 @@ static void remember(const number_census *census, example *e, rq_bytes text) {
                         text.size > 0 ? (const char *) text.data : "", fits ? "" : "...");
 }
 
+static bool is_counted(const rows_table *t, const column_needs *needs) {
+        return !needs->is_computed && (t->is_new ? !needs->numbers : needs->expects_numbers || needs->truths);
+}
+
+static bool is_stray(value_kind kind) { return kind >= SEEN_POINT && kind <= SEEN_WORD; }
+
 void number_census_add(number_census *census, rows_cursor row, uint64_t line, uint64_t record) {
         const rows_table *t = census->table;
         census->shares_lines |= line == census->line;
@@ -142,12 +149,12 @@ void number_census_add(number_census *census, rows_cursor row, uint64_t line, ui
         for (uint32_t i = 0; i < t->count; i++) {
                 const column_needs *needs = &t->needs[i];
                 const rows_value v = rows_take_value(&row);
-                if (needs->is_computed || (t->is_new ? needs->numbers : !needs->expects_numbers && !needs->truths))
+                if (!is_counted(t, needs))
                         continue;
                 column *c = &census->columns[i];
                 const value_kind kind = kind_of(t, &v, needs);
                 c->counts[kind]++;
-                if (kind >= SEEN_PLAIN && kind <= SEEN_WORD)
+                if (kind == SEEN_PLAIN || is_stray(kind))
                         remember(census, kind == SEEN_PLAIN ? &c->plain : &c->stray, v.text);
         }
 }
@@ -166,7 +173,7 @@ static const example *cause_of(const rows_table *t, const column *c) {
         return mixes_json_types ? &c->plain : NULL;
 }
 
-/* As numbers= takes it: by its position, unless the name is safe in a URL and in a warning. */
+/* As numbers= takes it: by its position, unless the name is safe in a URL. */
 static void name_column(const rows_table *t, uint32_t i, char ret_name[static NAME_BYTES]) {
         static const char safe[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
         const char *name = t->names[i];
@@ -177,51 +184,63 @@ static void name_column(const rows_table *t, uint32_t i, char ret_name[static NA
                 (void) snprintf(ret_name, NAME_BYTES, "@%u", i + 1);
 }
 
-static void warn_of(const number_census *census, uint32_t i, load_warnings *warnings) {
-        const rows_table *t = census->table;
-        const column *c = &census->columns[i];
-        const example *cause = cause_of(t, c);
-        char name[NAME_BYTES], finding[LOAD_WARNING_BYTES];
-        (void) snprintf(finding, sizeof finding, "column %.*s %s '%s' in %s %llu",
-                        size_within(rq_bytes_text(t->names[i]), SHOWN_NAME_BYTES), t->names[i],
-                        t->is_new            ? "became TEXT because of"
-                        : t->needs[i].truths ? "is boolean, but got the text"
-                                             : "is numeric, but got the text",
-                        cause->text, census->shares_lines ? "record" : "line",
-                        (unsigned long long) (census->shares_lines ? cause->record : cause->line));
-        if (t->needs[i].truths) {
-                load_warn(warnings, "%s; change such values to 1 or 0, delete this load's rows and load again",
-                          finding);
-                return;
-        }
-        name_column(t, i, name);
-        load_warn(warnings, "%s; to read numbers, %s%s and load with numbers=%s%s", finding,
-                  c->counts[SEEN_WORD] > 0 ? "remove words and symbols, " : "",
-                  t->is_new ? "drop the table" : "delete this load's rows", name,
-                  c->counts[SEEN_COMMA] > 0    ? " and decimal=comma"
-                  : c->counts[SEEN_EITHER] > 0 ? " (and decimal=comma, if 1,500 is 1.5)"
-                                                : "");
+static const char *finding_of(const rows_table *t, uint32_t i) {
+        return t->is_new            ? "would become TEXT because of"
+               : t->needs[i].truths ? "is boolean, but got the text"
+                                    : "is numeric, but got the text";
 }
 
-void number_census_warn(const number_census *census, load_warnings *warnings) {
-        const rows_table *t = census->table;
-        char others[LOAD_WARNING_BYTES] = "", name[NAME_BYTES];
-        uint32_t left = 0;
-        for (uint32_t i = 0; i < t->count; i++)
-                left += cause_of(t, &census->columns[i]) != NULL;
-        for (uint32_t i = 0; i < t->count; i++) {
-                if (cause_of(t, &census->columns[i]) == NULL)
+bool number_census_finds_text(const rows_table *t, rows_cursor row, char ret_why[static NUMBER_CENSUS_WHY_BYTES]) {
+        for (uint32_t i = 0; i < t->count && !t->is_new; i++) {
+                const rows_value v = rows_take_value(&row);
+                if (!is_counted(t, &t->needs[i]) || !is_stray(kind_of(t, &v, &t->needs[i])))
                         continue;
-                const size_t size = strlen(others);
-                if (left == 1 || warnings->count + 1 < LOAD_WARNINGS_MAX) {
-                        warn_of(census, i, warnings);
-                        left--;
-                } else {
-                        name_column(t, i, name);
-                        (void) snprintf(others + size, sizeof others - size, "%s%s", size > 0 ? "," : "", name);
-                }
+                (void) snprintf(ret_why, NUMBER_CENSUS_WHY_BYTES, "column %.*s %s '%.*s'",
+                                size_within(rq_bytes_text(t->names[i]), SHOWN_NAME_BYTES), t->names[i],
+                                finding_of(t, i), size_within(v.text, EXAMPLE_BYTES),
+                                v.text.size > 0 ? (const char *) v.text.data : "");
+                return true;
         }
-        if (left > 0)
-                load_warn(warnings, "%u more numeric or boolean columns have text; add them to numbers=%s", left,
-                          others);
+        return false;
+}
+
+/* How to read all such columns as numbers. Appends nothing if only boolean ones have text. */
+static void advise_numbers(const number_census *census, char advice[static ADVICE_BYTES]) {
+        const rows_table *t = census->table;
+        char names[NAMES_BYTES] = "", name[NAME_BYTES];
+        uint64_t words = 0, commas = 0, eithers = 0;
+        for (uint32_t i = 0; i < t->count; i++) {
+                const column *c = &census->columns[i];
+                const size_t size = strlen(names);
+                if (cause_of(t, c) == NULL || t->needs[i].truths || size + sizeof name >= sizeof names)
+                        continue;
+                name_column(t, i, name);
+                (void) snprintf(names + size, sizeof names - size, "%s%s", size > 0 ? "," : "", name);
+                words += c->counts[SEEN_WORD];
+                commas += c->counts[SEEN_COMMA];
+                eithers += c->counts[SEEN_EITHER];
+        }
+        if (names[0] != '\0')
+                (void) snprintf(advice, ADVICE_BYTES, " To read numbers, %spass numbers=%s%s.",
+                                words > 0 ? "remove words and symbols, and " : "", names,
+                                commas > 0    ? " and decimal=comma"
+                                : eithers > 0 ? " (and decimal=comma, if 1,500 is 1.5)"
+                                              : "");
+}
+
+void number_census_judge(const number_census *census) {
+        const rows_table *t = census->table;
+        char advice[ADVICE_BYTES] = "";
+        uint32_t i = 0;
+        while (i < t->count && cause_of(t, &census->columns[i]) == NULL)
+                i++;
+        if (i == t->count)
+                return;
+        const example *cause = cause_of(t, &census->columns[i]);
+        advise_numbers(census, advice);
+        load_refuse(t->problem, "%s %llu: column %.*s %s '%s'.%s%s To keep the text, pass ask=no",
+                    census->shares_lines ? "record" : "line",
+                    (unsigned long long) (census->shares_lines ? cause->record : cause->line),
+                    size_within(rq_bytes_text(t->names[i]), SHOWN_NAME_BYTES), t->names[i], finding_of(t, i),
+                    cause->text, t->needs[i].truths ? " Change such values to 1 or 0." : "", advice);
 }

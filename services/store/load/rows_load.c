@@ -9,6 +9,7 @@
 #include "base/hex.h"
 #include "load/number_census.h"
 #include "load/rows_table.h"
+#include "sql_rules.h"
 
 typedef struct rows_load {
         entry_context *c;
@@ -16,7 +17,7 @@ typedef struct rows_load {
         rows_load_outcome *outcome;
         rows_file file;
         rows_table table;
-        number_census *census; /* NULL: there will be no warnings */
+        number_census *census; /* NULL: text among numbers is stored */
         bool has_vectors;      /* the database has a vector index */
         uint64_t line, record;
         rq_buf bytes;          /* of the current value */
@@ -160,6 +161,12 @@ static bool insert(rows_load *l, rows_cursor *r) {
         int code = SQLITE_OK;
         bool keeps = true;
         const int64_t changes = sqlite3_total_changes64(c->db);
+        char why[NUMBER_CENSUS_WHY_BYTES];
+        if (l->census != NULL && l->table.skips && !l->table.is_rtree &&
+            number_census_finds_text(&l->table, row, why)) {
+                leave_out(l, why);
+                return true;
+        }
         if (l->table.takes_defaults)
                 rows_table_omit_missing(&l->table, *r);
         if ((l->table.is_rtree && !fits_rtree(l, *r)) || !load_goes_on(l->problem))
@@ -251,19 +258,21 @@ static void run_rows(rows_load *l) {
         }
 }
 
-void rows_load_run(entry_context *c, int fd, load_problem *problem, load_warnings *warnings,
-                   rows_load_outcome *ret_outcome) {
+void rows_load_run(entry_context *c, int fd, load_problem *problem, rows_load_outcome *ret_outcome) {
         rows_load l = { .c = c, .problem = problem, .outcome = ret_outcome,
                         .file = { .io = c->io, .fd = fd, .problem = problem },
                         .table = { .c = c, .problem = problem } };
         *ret_outcome = (rows_load_outcome) {0};
         rows_table_open(&l.table, &l.file);
-        if (load_goes_on(problem) && warnings != NULL)
+        if (load_goes_on(problem) && sql_rules_at(c->level).loads_refuse_wrong_data && !l.table.keeps_text) {
                 l.census = number_census_new(&l.table);
+                if (l.census == NULL)
+                        problem->error = RQ_ENOMEM;
+        }
         if (load_goes_on(problem))
                 run_rows(&l);
-        if (l.census != NULL)
-                number_census_warn(l.census, warnings);
+        if (l.census != NULL && load_goes_on(problem))
+                number_census_judge(l.census);
         free(l.census);
         rows_table_done(&l.table);
         rq_buf_done(&l.file.text);

@@ -22,8 +22,7 @@ typedef struct rows_load_outcome {
 /* Whether the file holds rows. */
 bool rows_load_is_for(const files_io *io, int fd);
 
-/* What ends the load is in *problem. warnings may be NULL. */
-void rows_load_run(entry_context *c, int fd, load_problem *problem, load_warnings *warnings,
-                   rows_load_outcome *ret_outcome);
+/* What ends the load is in *problem. */
+void rows_load_run(entry_context *c, int fd, load_problem *problem, rows_load_outcome *ret_outcome);
 
 #endif

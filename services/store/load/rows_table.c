@@ -357,6 +357,7 @@ void rows_table_open(rows_table *t, rows_file *file) {
                 return;
         uint8_t flags = (uint8_t) rows_take(&r, 1);
         t->skips = (flags & LOAD_ROWS_SKIPS) != 0;
+        t->keeps_text = (flags & LOAD_ROWS_KEEPS_TEXT) != 0;
         t->is_untyped = (flags & LOAD_ROWS_UNTYPED) != 0 && t->c->level >= SQL_RULES_0_3;
         t->is_named = (flags & LOAD_ROWS_NAMED) != 0;
         t->count = (uint32_t) rows_take(&r, 2);

@@ -27,6 +27,7 @@ typedef struct rows_table {
         char *name;
         bool is_new;           /* this load has created it */
         bool skips;            /* LOAD_ROWS_SKIPS */
+        bool keeps_text;       /* LOAD_ROWS_KEEPS_TEXT */
         bool is_untyped;       /* LOAD_ROWS_UNTYPED */
         bool is_named;         /* LOAD_ROWS_NAMED */
         bool takes_defaults;   /* LOAD_ROWS_DEFAULTS, and one of the columns has a default */

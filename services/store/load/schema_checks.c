@@ -79,28 +79,6 @@ static char *ask_about(sqlite3 *db, const char *parameter, const char *sql) {
         return has_text ? sqlite3_mprintf("%s", sqlite3_column_text(stmt, 0)) : NULL;
 }
 
-/* --- full-text indexes with external content --------------------------------------- */
-
-/* A dump that has renumbered the rows also has another largest rowid, which takes no scan to see. */
-static void inspect_full_text(inspection *in, const char *table, const char *unused) {
-        (void) unused;
-        bool differs = run(in, sqlite3_mprintf("SELECT 1 WHERE (SELECT rowid FROM \"%w\" ORDER BY rowid DESC LIMIT 1) "
-                                               "IS NOT (SELECT max(rowid) FROM \"%w_docsize\")",
-                                               table, table)) == SQLITE_ROW;
-        if (!differs && sqlite3_exec(in->db, "BEGIN", NULL, NULL, NULL) == SQLITE_OK) {
-                /* FTS5 compares with the content only if rank is 1. FTS4 has no such column, and always does. */
-                int code = run(in, sqlite3_mprintf("INSERT INTO \"%w\"(\"%w\", rank) VALUES('integrity-check', 1)",
-                                                   table, table));
-                if (code == SQLITE_ERROR)
-                        code = run(in, sqlite3_mprintf("INSERT INTO \"%w\"(\"%w\") VALUES('integrity-check')", table,
-                                                       table));
-                differs = code == SQLITE_CORRUPT;
-                (void) sqlite3_exec(in->db, "ROLLBACK", NULL, NULL, NULL);
-        }
-        if (differs)
-                report(in, table);
-}
-
 /* --- functions that rq lacks ------------------------------------------------------- */
 
 static void never_called(sqlite3_context *context, int count, sqlite3_value **values) {
@@ -245,13 +223,8 @@ typedef struct schema_check {
         const char *before, *after;      /* the warning, around the reported names */
 } schema_check;
 
-/* The checks that read rows come first, because the last three replace functions of the connection. */
+/* The check that reads rows comes first, because the last three replace functions of the connection. */
 static const schema_check checks[] = {
-        { .objects = "type = 'table' AND rootpage = 0 AND sql LIKE '%USING%fts%content%=%' AND NOT EXISTS "
-                     "(SELECT 1 FROM sqlite_schema WHERE name = s.name || '_content' COLLATE NOCASE)",
-          .inspect = inspect_full_text,
-          .before = "a full-text index does not match its table, so searches can return wrong rows: ",
-          .after = "; for each NAME, run INSERT INTO NAME(NAME) VALUES('rebuild')" },
         { .objects = "type = 'table' AND rootpage > 0 AND sql LIKE '%uuid%'",
           .inspect = inspect_uuid_defaults,
           .before = UUID_TEXT ", so new rows get text in ",
@@ -285,7 +258,7 @@ static void run_check(inspection *in, const schema_check *check, load_warnings *
         rq_assert(fixed_bytes < LOAD_WARNING_BYTES);
         *in = (inspection) { .db = in->db, .extensions = in->extensions, .deadline_ns = in->deadline_ns,
                              .found_bytes_max = LOAD_WARNING_BYTES - fixed_bytes };
-        /* The list is read first, because a rollback or a new function would end a running query. */
+        /* The list is read first, because a new function would end a running query. */
         rq_err r = sql != NULL && sqlite3_prepare_v2(in->db, sql, -1, &stmt, NULL) == SQLITE_OK ? RQ_OK : RQ_ENOMEM;
         while (r >= 0 && sqlite3_step(stmt) == SQLITE_ROW) {
                 for (int i = 0; i < 2 && r >= 0; i++) {
@@ -316,12 +289,9 @@ static void run_checks(sqlite3 *db, const extensions *e, uint64_t budget_ms, loa
                 run_check(&in, &checks[i], warnings);
 }
 
-/* The connection is writable because a full-text index checks itself in an INSERT. That writes nothing, and the pragmas
- * would keep it from the file if it did. */
 void schema_checks_of_file(files *f, const char *path, load_warnings *warnings) {
         sqlite3 *db = NULL;
-        if (sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL) == SQLITE_OK &&
-            sqlite3_exec(db, "PRAGMA journal_mode=MEMORY; PRAGMA cache_spill=OFF", NULL, NULL, NULL) == SQLITE_OK &&
+        if (sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX, NULL) == SQLITE_OK &&
             extensions_load(files_extensions(f), db) >= 0)
                 run_checks(db, files_extensions(f), BUDGET_MS_MAX, warnings);
         (void) sqlite3_close(db);

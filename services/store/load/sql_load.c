@@ -25,6 +25,7 @@ typedef struct sql_load {
         entry_context *c;
         load_problem problem;
         uint64_t last_write;
+        const load_demands *demands;
         bool has_rows; /* the file has rows, not SQL text, */
         bool is_undo;  /* or changes that are to be taken back */
         rows_load_outcome rows;
@@ -159,15 +160,25 @@ static void take_changes_back_with_vectors(sql_load *l, int fd) {
 static void run_text(sql_load *l, int fd) {
         static const char version[] = "PRAGMA schema_version";
         const int before = connection_get_number(l->c->db, version);
-        l->text = text_load_run(l->c, fd, &l->problem);
+        RQ_CLEANUP(load_baseline_done) load_baseline baseline = {0};
+        char refusal[LOAD_REFUSAL_BYTES] = "";
+        int code = load_baseline_take(l->c->db, l->demands, &baseline);
+        if (code == SQLITE_OK)
+                l->text = text_load_run(l->c, fd, &l->problem);
         l->changed_schema = load_goes_on(&l->problem) && connection_get_number(l->c->db, version) != before;
+        if (l->changed_schema)
+                code = load_judge_sql(l->c->db, l->demands, &baseline, refusal);
+        if (code != SQLITE_OK && !load_is_trouble(&l->problem, code))
+                load_refuse(&l->problem, "cannot check the loaded schema: %s", sqlite3_errstr(code));
+        else if (refusal[0] != '\0')
+                load_refuse(&l->problem, "%s", refusal);
 }
 
 static void run_file(sql_load *l, int fd) {
         if (l->is_undo)
                 take_changes_back_with_vectors(l, fd);
         else if (l->has_rows)
-                rows_load_run(l->c, fd, &l->problem, l->warnings, &l->rows);
+                rows_load_run(l->c, fd, &l->problem, &l->rows);
         else
                 run_text(l, fd);
 }
@@ -182,10 +193,8 @@ static void run(sql_load *l, int fd, uint64_t index) {
                 load_judge_last(problem, false);
         if (load_goes_on(problem) && !l->is_undo)
                 check_foreign_keys(l);
-        if (l->warnings != NULL && !l->is_undo && problem->error >= 0 && problem->text[0] != '\0') {
-                l->warnings->count = 0; /* they are about rows that won't stay */
+        if (l->warnings != NULL && !l->is_undo && problem->error >= 0 && problem->text[0] != '\0')
                 schema_checks_explain(c->db, problem->text, l->warnings);
-        }
         rq_err r = request_settings_end(&c->settings);
         if (r < 0 && problem->error >= 0)
                 problem->error = r;
@@ -197,10 +206,10 @@ static void run(sql_load *l, int fd, uint64_t index) {
                 (void) sqlite3_exec(c->db, "ROLLBACK", NULL, NULL, NULL);
 }
 
-rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint64_t last_write, json_writer *answer,
-                    sql_load_outcome *ret_outcome) {
+rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint64_t last_write,
+                    const load_demands *demands, json_writer *answer, sql_load_outcome *ret_outcome) {
         load_warnings warnings = {0};
-        sql_load l = { .c = c, .last_write = last_write, .problem = { .c = c, .fd = fd },
+        sql_load l = { .c = c, .last_write = last_write, .demands = demands, .problem = { .c = c, .fd = fd },
                        .warnings = answer != NULL ? &warnings : NULL };
         uint64_t started_ns = rq_clock_mono_ns();
         c->home.set_clock(c->home.arg, header->clock_us);

@@ -17,6 +17,7 @@
 
 #include "core/sql_dump.h"
 #include "execute/applier_entry.h"
+#include "load/load_judge.h"
 #include "load/load_warnings.h"
 #include "record.h"
 
@@ -28,13 +29,13 @@ typedef struct sql_load_outcome {
         bool is_transient;                    /* a retry may succeed */
         uint64_t hash;                        /* goes into the entry's outcome */
         bool changed_schema;
-        load_warnings warnings;               /* about its rows or its error, if somebody asks */
+        load_warnings warnings;               /* about its error, if somebody asks */
 } sql_load_outcome;
 
 /* No transaction may be open; none is afterwards. last_write: the last entry that may have changed the database.
  * answer: gets the JSON of one result, that of the last statement; NULL: nobody asks.
  * Errors: RQ_ENOSPC, RQ_EIO, RQ_ENOMEM, RQ_ECORRUPT: the environment failed, and nothing is done. */
-rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint64_t last_write, json_writer *answer,
-                    sql_load_outcome *ret_outcome);
+rq_err sql_load_run(entry_context *c, const record_header *header, int fd, uint64_t last_write,
+                    const load_demands *demands, json_writer *answer, sql_load_outcome *ret_outcome);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/json_text.h"
-#include "sqlite/declared_keys.h"
+#include "database/declared_keys.h"
 
 enum {
         LISTED_BYTES_MAX = 20 * 1024, /* of each list; it ends with the item that reaches this size */
@@ -131,14 +131,17 @@ static int list_violations(report *r, const char *table, sqlite3_stmt *check) {
 /* SQLite doesn't prepare the check of a table that has a key whose parent columns are missing or not unique. */
 static int check_table(report *r, const char *table) {
         RQ_CLEANUP(finalize) sqlite3_stmt *check = NULL;
-        const int code = prepare(r, "foreign_key_check", table, &check);
-        if (code != SQLITE_ERROR)
-                return code == SQLITE_OK ? list_violations(r, table, check) : code;
-        if (begin_item(r, &r->malformed, table)) {
-                put_text(r, &r->malformed, ",\"error\":", sqlite3_errmsg(r->db));
+        char fault[DECLARED_KEYS_TEXT_BYTES];
+        int code = declared_keys_find_fault(r->db, table, fault);
+        if (code == SQLITE_OK)
+                code = prepare(r, "foreign_key_check", table, &check);
+        if (code != SQLITE_OK && code != SQLITE_ERROR)
+                return code;
+        if ((fault[0] != '\0' || code == SQLITE_ERROR) && begin_item(r, &r->malformed, table)) {
+                put_text(r, &r->malformed, ",\"error\":", fault[0] != '\0' ? fault : sqlite3_errmsg(r->db));
                 note(r, rq_buf_append_text(&r->malformed.json, "}"));
         }
-        return SQLITE_OK;
+        return code == SQLITE_OK ? list_violations(r, table, check) : SQLITE_OK;
 }
 
 static int visit_tables(report *r, bool check) {

@@ -44,13 +44,17 @@ void store_config_read(const rq_config *config, int folder_fd, store_config *ret
                 .read_memory_bytes = (uint64_t) rq_config_int(config, "max-read-memory"),
                 .cache_bytes = (uint64_t) rq_config_int(config, "cache-size"),
                 .files = {
-                        .foreign_keys = rq_config_bool(config, "fk"),
+                        .foreign_keys = store_config_foreign_keys(config),
                         .checkpoint_entries = (uint64_t) rq_config_int(config, "raft-snap"),
                         .checkpoint_wal_bytes = wal_bytes == 0 ? UINT64_MAX : (uint64_t) wal_bytes,
                         .checkpoint_interval_ms = interval_ms >= UINT32_MAX ? UINT32_MAX - 1 : (uint32_t) interval_ms,
                 },
         };
         share_history(config, folder_fd, ret_config);
+}
+
+bool store_config_foreign_keys(const rq_config *config) {
+        return rq_config_is_set(config, "fk") && rq_config_bool(config, "fk");
 }
 
 rq_err store_config_next(const rq_config *config, rq_buf *problem) {

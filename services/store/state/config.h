@@ -33,4 +33,8 @@ void store_config_read(const rq_config *config, int folder_fd, store_config *ret
  * next() of rq_service_def. */
 rq_err store_config_next(const rq_config *config, rq_buf *problem);
 
+/* Whether foreign keys are enforced until the log sets that. Clusters from before 0.8 may never have set it, and had
+ * them off unless -fk was given. */
+bool store_config_foreign_keys(const rq_config *config);
+
 #endif

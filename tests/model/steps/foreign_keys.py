@@ -8,12 +8,14 @@ from steps import action, generator
 
 
 def expected_problems(model):
-    """({(table, parent): rows}, names of the tables that can't be checked)"""
+    """({(table, parent): rows}, names of the tables whose keys cannot work)"""
     violations, malformed = Counter(), set()
     for name, in model.db.execute("SELECT name FROM main.sqlite_master WHERE type = 'table' AND rootpage > 0").fetchall():
         try:
             violations.update((name, row[2]) for row in model.db.execute("PRAGMA main.foreign_key_check(%s)" % quoted(name)))
         except sqlite3.OperationalError:
+            malformed.add(name)
+        if model.db.execute("SELECT 1 FROM pragma_foreign_key_list(?, 'main') WHERE lower(\"table\") NOT IN (SELECT lower(name) FROM main.sqlite_master)", (name,)).fetchall():
             malformed.add(name)
     return violations, malformed
 

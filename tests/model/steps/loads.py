@@ -11,6 +11,7 @@ import generate_sql
 from content import Fault, listed, literal, quoted
 from model import Model, failed
 from steps import action, generator
+from steps.foreign_keys import expected_problems
 from trial import empty_image
 
 SEPARATORS = {"csv": ",", "tsv": "\t", "csv-decimal-comma": ";"}
@@ -58,6 +59,9 @@ def load_rows(trial, step):
         types = {int: "INTEGER", float: "REAL", str: "TEXT"}
         statements.insert(0, "CREATE TABLE %s(%s)" % (quoted(name), ", ".join("%s %s" % (quoted(column), types[type(value)]) for column, value in rows[0].items())))
     reply = post(trial, step, encode(step["format"], rows).encode(), table=name, header="yes" if step["format"] in SEPARATORS else None)
+    if "To keep the text" in (reply.error() or "") and any(isinstance(value, str) for row in rows for value in row.values()):
+        trial.verify("refused load")
+        return "refused: text among numbers"
     if step["format"] == "csv-decimal-comma" and "decimal" in (reply.error() or ""):
         trial.verify("refused load")
         return "refused: asks"
@@ -113,7 +117,10 @@ def load_file(trial, step):
     copy.close()
     with open(path, "rb") as file:
         image = file.read()
-    trial.require_done("load-file", post(trial, step, image))
+    is_refused = trial.model.foreign_keys and bool(expected_problems(source)[1])
+    if is_refused and "cannot work" not in (post(trial, step, image).error() or ""):
+        raise Fault("load-file: accepted", "a foreign key cannot work")
+    trial.require_done("load-file", post(trial, step, image, force=is_refused or None))
     trial.replace_model(image)
     trial.record(step, "reload")
     return "exact"
@@ -154,7 +161,7 @@ def restore(trial, step):
         if trial.model.foreign_keys and Model(True, image).violates_foreign_keys():
             return "skipped"
         trial.require_done("restore", post(trial, step, empty_image()))
-    trial.require_done("restore", post(trial, step, body))
+    trial.require_done("restore", post(trial, step, body, force=True))
     trial.replace_model(image)
     trial.record(step, "reload")
     return "exact"

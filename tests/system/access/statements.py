@@ -74,7 +74,7 @@ def migrate(who, sql):
 
 def a_migration_fails_only_if_nothing_is_committed(c):
     """The client throws the error of either pragma, whatever has become of the transaction."""
-    admin = started(c)
+    admin = started(c, flags=["-fk=false"])
     admin.sql("CREATE TABLE t(x)")
     app = admin.member("app", grant("select,insert", table="t"))
     found = migrate(app, "INSERT INTO t VALUES('not enforced')")

@@ -148,7 +148,7 @@ def a_copy_and_a_point_in_time(c):
     (c.root / "keys.sql").write_text("CREATE TABLE lines(item REFERENCES orders);")
     c.expect(0, "SQL file loaded successfully", "rqctl --database first load keys.sql --yes")
     c.expect(0, "", "rqctl --database first backup keys.db")
-    c.expect(0, "this database does not enforce them", "rqctl --database first load keys.db --yes")
+    c.expect(0, "Database restored successfully", "rqctl --database first load keys.db --yes")
     c.expect(0, "", "rqctl database create strict")
     c.check("Warning" not in c.expect(0, "Database restored successfully", "rqctl --database strict load keys.db --yes"), "foreign keys that are enforced")
     wait_for("the temporary files are gone", 10, lambda: not any(c.temporary.iterdir()))

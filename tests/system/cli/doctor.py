@@ -335,10 +335,9 @@ def check_what_the_data_refuses(t, d, parent):
 
     node.start()
     node.wait_ready()
-    d.expect(d.run("--quick", "-fk", node.data_dir), "start", "CRITICAL", "was created with -fk=false, not true")
-    t.check(not any(c["check"] == "start" and c["state"] != "OK" for c in d.run("--quick", node.data_dir)["checks"]), "a start as before")
+    for flags in ([], ["-fk"]):
+        t.check(not any(c["check"] == "start" and c["state"] != "OK" for c in d.run("--quick", *flags, node.data_dir)["checks"]), f"a start with {flags}")
     node.stop()
-    refused(["-fk"], "was created with -fk=false, not true")
     refused(["-join", nowhere], "has its own cluster")
     node.remove()
 
@@ -351,6 +350,7 @@ def check_what_the_data_refuses(t, d, parent):
     t.check(not any(c["check"] in ("ports", "start", "cluster") and c["state"] != "OK" for c in result["checks"]), "joining is all there is: %r" % result["checks"])
     node.stop()
     d.expect(d.run("--quick", "-fk=false", node.data_dir), "start", "CRITICAL", "was created with -fk=true, not false")
+    refused(["-fk=false", "-join", nowhere], "was created with -fk=true, not false")
     refused([], "has not joined a cluster yet, and -join is not set")
     node.remove()
 

@@ -17,7 +17,6 @@ import guide_form
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 MARK = "# differs: "
-DIFFER_IF_NAMED = {"foreign keys are off at first": "A named database enforces them by default"}
 
 
 def scripts():
@@ -26,7 +25,7 @@ def scripts():
     for part in parts:
         name, text = part.split("\n", 1)
         reason, text = text.split("\n", 1) if text.startswith(MARK) else ("", text)
-        yield name, reason[len(MARK):] or (DIFFER_IF_NAMED.get(name, "") if guide_form.is_on() else ""), text
+        yield name, reason[len(MARK):], text
 
 
 def content(path):

@@ -161,10 +161,6 @@ def started(c):
     return cluster
 
 
-def enforce_foreign_keys(c, url):
-    run([os.path.join(os.path.dirname(c.args.rqd), "rqctl"), "-H", url, "foreign-keys", "on"], cases.ROOT)
-
-
 def node_in_use(proxy, cluster):
     return wait_for("a node in use", PATIENCE_SECONDS, lambda: proxy.current(cluster))
 
@@ -231,8 +227,6 @@ def compare(c, name, day, url, token):
 
 def work_a_day(c, name, url, token, meanwhile):
     """Runs the application on the empty database at a base URL, until meanwhile(day) returns its number of faults."""
-    if not guide_form.is_on():
-        enforce_foreign_keys(c, url)
     with Day(os.path.join(c.args.work, name), url, token) as day:
         faults = meanwhile(day)
         day.finish()
@@ -264,7 +258,6 @@ def test_of(name):
 def fails_without_the_proxy(c):
     """Shows that the test can fail."""
     node = started(c).leader()
-    enforce_foreign_keys(c, "http://" + node.address())
     with Day(os.path.join(c.args.work, c.args.application[0]), "http://" + node.address()) as day:
         undisturbed(day)
         c.need(not day.of("failed"), "before the fault: " + day.problem())

@@ -118,7 +118,7 @@ class Table:
         """A column of nothing but numbers with decimal commas is numeric. An empty value in quotes may keep it a column of texts."""
         values = set(column) - {""}
         shows_comma = "1.234,5" in values or ("1,50" in values and self.separator == "semicolon")
-        if "decimal" in self.told or not shows_comma or not values <= COMMA_NUMBERS.keys():
+        if self.told.keys() & {"decimal", "ask"} or not shows_comma or not values <= COMMA_NUMBERS.keys():
             return column
         return [value and ((value, COMMA_NUMBERS[value]) if "" in column else COMMA_NUMBERS[value]) for value in column]
 
@@ -131,6 +131,10 @@ def load(client, table):
         if answer.status == 200 and '"error"' not in text:
             return None
         asked = [name for name in ASKED.findall(text) if name not in table.told]
+        if not asked and "To keep the text, pass ask=no" in text and "ask" not in table.told:
+            table.told |= {"ask": "no", **table.truth}
+            del table.told["decimal"]
+            continue
         if not asked:
             return text
         table.told[asked[0]] = table.truth[asked[0]]

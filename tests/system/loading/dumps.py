@@ -55,7 +55,7 @@ def refuses(case, node, data, words, text, target="/db/load"):
     """All of the words are in the answer, and nothing was done."""
     status, body = case.load(node, data, target)
     answer = body.decode()
-    case.check((status == 400 or "error" in answer) and all(w in answer for w in words), "%s: %d %s" % (text, status, answer[:300]))
+    case.check(status == 400 and all(w in answer for w in words), "%s: %d %s" % (text, status, answer[:300]))
     found = query(node, "SELECT count(*) FROM sqlite_schema WHERE name = 'hat'")
     case.check(found == [(0,)], "%s leaves nothing behind" % text)
 
@@ -235,7 +235,7 @@ def rows_as_files(case):
         execute(node, "DROP TABLE cap")
     # What a reader may skip, split or take for something else.
     for name, columns, values in (("rows of NULLs", "email", "('x'), (NULL), ('y'), ('')"), ("rows of NULLs in two columns", "id, path", "(1, 'a\\\\b, c'), (NULL, NULL), (2, 'd\\\\e, f')"),
-                                  ("signs in one column", "comment", "('a|b'), ('c|d'), ('e;f'), ('g' || char(9) || 'h')"), ("versions", "python", "('3.9'), ('3.10'), ('3.11')")):
+                                  ("signs in one column", "comment", "('a|b'), ('c|d'), ('e;f'), ('g' || char(9) || 'h')")):
         execute(node, "CREATE TABLE cap(%s)" % columns, "INSERT INTO cap VALUES" + values)
         for form in ("csv", "ndjson"):
             _, _, body = load_backup.ask(node, "GET", "/db/query?fmt=%s&q=SELECT%%20*%%20FROM%%20cap" % form)

@@ -18,10 +18,11 @@ from rqnode import HANG
 def audit_log_has_outcome_table_and_client(c):
     node = c.started(1)[0]
     db = Target(c, node, "shop")
-    db.http("POST", "/db/load", b"INSERT INTO nope VALUES(1);")
+    status, body = db.http("POST", "/db/load", b"INSERT INTO nope VALUES(1);")
+    c.check(status == 400 and body.startswith(b'{"results":[{"error":"line 1: no such table'), f"a failed statement: {status} {body}")
     db.http("POST", "/db/load?table=prices", b"name,price\na,1\n")
     c.check(node.log_says("/databases/shop/db/load?table=prices: status 200"), "the table is logged")
-    c.check("/db/load: failed" in node.log() and "/db/load: status" not in node.log(), "the failure is logged, once")
+    c.check(node.log().count("/db/load: ") == node.log().count("/db/load: status 400") == 1, "the failure is logged, once")
     with socket.create_connection((node.host, node.http_port), HANG) as client:
         port = client.getsockname()[1]
         client.sendall(b"POST /db/load HTTP/1.1\r\nHost: rq\r\nContent-Length: 99\r\nExpect: 100-continue\r\n\r\n")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A load says what its data or schema means differently in rq, and its remedy works."""
+"""A load refuses or repairs wrong data, says what its schema means differently in rq, and its remedies work."""
 
 import json
 import os
@@ -25,8 +25,14 @@ TWO_COLUMNS = b'id,qty,price\n1,3,4.5\n2,"1,500",n/a\n3,20,1\n'
 
 def warnings(c, response):
     found = json.loads(response.body).get("warnings", [])
-    c.check(response.status == 200 and [w.encode("latin-1").decode() for w in response.all("X-Rq-Warning")] == found, "the headers differ from %s" % response.body)
+    c.check(response.status == (400 if b'"error"' in response.body else 200) and [w.encode("latin-1").decode() for w in response.all("X-Rq-Warning")] == found, "the headers differ from %s" % response.body)
     return found
+
+
+def refusal(response):
+    """The text, or "" if it was loaded."""
+    assert response.status in (200, 400), response.body
+    return response.body.decode() if response.status == 400 else ""
 
 
 def schema_warnings(c, node, sql):
@@ -42,11 +48,20 @@ def full_text_indexes(c):
     for module in ("fts5(body, content='posts')", "FTS5(body, content = posts, columnsize=0, detail=none)", 'fts4(body, content="posts")'):
         c.check(schema_warnings(c, node, POSTS % module) == "", "a sound index: %s" % module)
         for change in ("UPDATE posts SET rowid = rowid - 1", "UPDATE posts SET body = 'plum' WHERE id = 'b'", "DELETE FROM posts WHERE id = 'a'"):
-            said = schema_warnings(c, node, POSTS % module + change + ";")
-            remedy = re.fullmatch(r".*full-text.*: search; for each NAME, run (.*)", said)
-            c.need(remedy, "%s, %s: %s" % (module, change, said))
-            execute(node, remedy[1].replace("NAME", "search"))
-            c.check("warnings" not in document(load(node, b"CREATE TABLE more(a);")), "the index after the remedy")
+            sql, what = POSTS % module + change + ";", f"{module}, {change}"
+            document(load(node, as_file("CREATE TABLE empty(a)")))
+            c.check("""INSERT INTO "search"("search") VALUES('rebuild')""" in refusal(load(node, as_file(sql))), "a file: " + what)
+            document(load(node, sql.encode()))
+            for word in ("apple", "banana", "cherry", "plum"):
+                c.check(query(node, f"SELECT rowid FROM search('{word}')" if "fts4" not in module else f"SELECT rowid FROM search WHERE search MATCH '{word}'") ==
+                        query(node, f"SELECT rowid FROM posts WHERE body = '{word}'"), f"{word} in a dump: {what}")
+            document(load(node, as_file(sql), "?force"))
+    partial = (POSTS % "fts5(body, content=posts)" + "INSERT INTO posts VALUES('d', 'draft');").encode()
+    document(load(node, as_file("CREATE TABLE empty(a)")))
+    c.check("does not match" in refusal(load(node, partial)), "an index of only some rows")
+    document(load(node, partial, "?force"))
+    document(load(node, b"CREATE TABLE more(a);"))
+    c.check(query(node, "SELECT rowid FROM search('draft')") == [], "a later load has rebuilt an index that it did not create")
     for module in ("fts5(body, content='')", "fts4(body, content='')", "fts5(content, tokenize=porter)"):
         sql = "CREATE VIRTUAL TABLE search USING %s; INSERT INTO search(rowid) VALUES(7);" % module
         c.check(schema_warnings(c, node, sql) == "", "no external content: %s" % module)
@@ -88,29 +103,33 @@ def numbers_that_became_text(c):
         return ("\n" + "".join(json.dumps({"id": i, "qty": v}) + "\n" for i, v in enumerate(values))).encode()
 
     for form, values, wanted in ((csv, (3, "1,500", 20), (3, 1500, 20)), (csv, (3, "1 500", "1 000 000"), (3, 1500, 10**6)), (csv, (3, "n/a", "-"), (3, None, None)),
-                                 (csv, (3, "12,5"), (3.0, 12.5)), (csv, (3, ".5"), (3.0, 0.5)), (ndjson, (3, "1,500", "N/A", None), (3, 1500, None, None)),
+                                 (csv, (3, "12,5"), (3.0, 12.5)), (ndjson, (3, "1,500", "N/A", None), (3, 1500, None, None)),
                                  (ndjson, (3, "15"), (3, 15)), (ndjson, (2.5, ""), (2.5, None))):
-        said = warnings(c, load(node, form(*values), "?table=t&header=yes"))
-        c.need(len(said) == 1 and "qty became TEXT because of '%s' in line 3" % values[1] in said[0], "%s: %s" % (values, said))
-        c.check(query(node, "SELECT qty FROM t") == [(v if v is None else str(v),) for v in values], "the result has changed: %s" % (values,))
+        said = refusal(load(node, form(*values), "?table=t&header=yes"))
+        c.need("line 3: column qty would become TEXT because of '%s'" % values[1] in said, "%s: %s" % (values, said))
+        document(load(node, form(*values), "?table=t&header=yes&ask=no"))
+        c.check(query(node, "SELECT qty FROM t") == [(v if v is None else str(v),) for v in values], "ask=no: %s" % (values,))
         execute(node, "DROP TABLE t")
-        options = re.search(r"load with ([^(]*)", said[0])[1].strip().replace(" and ", "&")
-        c.check(warnings(c, load(node, form(*values), "?table=t&header=yes&" + options)) == [], options)
+        options = re.search(r"pass ([^(.]*)", said)[1].strip().replace(" and ", "&")
+        document(load(node, form(*values), "?table=t&header=yes&" + options))
         c.check(query(node, "SELECT qty, typeof(qty) FROM t") == [(v, {int: "integer", float: "real"}.get(type(v), "null")) for v in wanted], "%s, %s" % (values, options))
         execute(node, "DROP TABLE t")
-    for body in (csv(1, 2, ""), csv("007", 12, "n/a"), csv("3.9", "3.10"), csv("a", "b", 3), csv("n/a", "n/a"), ndjson("1", "2"), ndjson(1, None)):
-        said = warnings(c, load(node, body.replace(b'""', b""), "?table=t&header=yes"))
-        c.check(said == [], "%s: %s" % (body, said))
+    for body, declared in ((csv(1, 2, ""), "INTEGER"), (csv("007", 12, "n/a"), "TEXT"), (csv("9.5", "9.60", "10.25"), "REAL"), (csv(3, ".5", "5.", "+1.5", "+2", "-0"), "REAL"),
+                           (b"id;qty\n1;9,5\n2;9,60\n", "REAL"), (csv("+4930", "+4940"), "TEXT"), (csv("+4", "-4"), "INTEGER"), (csv("a", "b", 3), "TEXT"), (csv("n/a", "n/a"), "TEXT"),
+                           (ndjson("1", "2"), "TEXT"), (ndjson(1, None), "INTEGER")):
+        said = refusal(load(node, body.replace(b'""', b""), "?table=t&header=yes"))
+        c.need(said == "" and query(node, "SELECT type FROM pragma_table_info('t') WHERE name = 'qty'") == [(declared,)], "%s: %s" % (body, said))
         execute(node, "DROP TABLE t")
 
     execute(node, "CREATE TABLE n(id, qty INTEGER)", "CREATE TABLE s(id, qty TEXT)")
-    c.check("is numeric, but got the text 'n/a' in line 3" in warnings(c, load(node, csv(3, "n/a"), "?table=n"))[0], "an existing numeric column")
-    said = warnings(c, load(node, json.dumps([{"qty": v} for v in (1, 2, "n/a", 4)]).encode(), "?table=n"))
-    c.check("'n/a' in record 3; to read numbers, delete this load's rows" in said[0], "an array on one line: %s" % said)
-    c.check(warnings(c, load(node, csv(3, "1 500", "+5"), "?table=n")) + warnings(c, load(node, csv(3, "n/a"), "?table=s")) == [], "converted values, and TEXT")
-    c.check("numbers=@2" in warnings(c, load(node, 'id,"gr\u00f6\u00dfe ""x"""\n1,2\n2,n/a\n'.encode(), "?table=odd"))[0], "a name that needs escapes")
-    said = warnings(c, load(node, b"a,b,c,d,e,f\n1,1,1,1,1,1\n-,-,-,-,-,-\n", "?table=wide"))
-    c.check(len(said) == 4 and said[3].endswith("numbers=d,e,f"), said)
+    c.check("line 3: column qty is numeric, but got the text 'n/a'" in refusal(load(node, csv(3, "n/a"), "?table=n")), "an existing numeric column")
+    said = refusal(load(node, json.dumps([{"qty": v} for v in (1, 2, "n/a", 4)]).encode(), "?table=n"))
+    c.check("record 3: column qty" in said, "an array on one line: %s" % said)
+    c.check(b"got the text 'n/a'" in load(node, csv(3, "n/a", 4), "?table=n&on-error=skip").body and query(node, "SELECT qty FROM n") == [(3,), (4,)], "on-error=skip")
+    c.check(refusal(load(node, csv(3, "1 500", "+5"), "?table=n")) + refusal(load(node, csv(3, "n/a"), "?table=s")) == "", "converted values, and TEXT")
+    c.check("numbers=@2" in refusal(load(node, 'id,"gr\u00f6\u00dfe ""x"""\n1,2\n2,n/a\n'.encode(), "?table=odd")), "a name that needs escapes")
+    said = refusal(load(node, b"a,b,c,d,e,f\n1,1,1,1,1,1\n-,-,-,-,-,-\n", "?table=wide"))
+    c.check("numbers=a,b,c,d,e,f." in said, said)
 
     for value, error in (("many", b"line 3: column qty: cannot read 'many'"), ("12,5", b"decimal=comma"), ("9" * 20, b"as an exact number"), ("--1", b"cannot read")):
         refused = load(node, csv(3, value), "?table=t&header=yes&numbers=@2")
@@ -121,7 +140,7 @@ def numbers_that_became_text(c):
 
 
 def text_in_declared_columns(c):
-    """A warning appears exactly if SQLite has stored text, and the type isn't meant for text."""
+    """A load is refused exactly if SQLite would store text, and the type isn't meant for text."""
     node = c.started(1)[0]
     values = ("$4.50", "Yes", "true", "F", "n/a", "12%", "2026-12-20", "0x10", "1e", "e1", "+1e5", ".5E-3", "5.", "\t7 ", "007", "1,234.50", "+1 500")
     for declared, said in (("REAL", "numeric"), ("INTEGER", "numeric"), ("DECIMAL(9,2)", "numeric"), ("BOOLEAN", "boolean"),
@@ -129,15 +148,18 @@ def text_in_declared_columns(c):
         execute(node, "DROP TABLE IF EXISTS t", f"CREATE TABLE t(v {declared})")
         for value in values if said else ("2026-12-20",):
             for options, body in (("&header=yes", f'v\n"{value}"\n"{value}"\n'), ("", json.dumps([{"v": value}]))):
-                found = warnings(c, load(node, body.encode(), "?table=t" + options))
+                found = refusal(load(node, body.encode(), "?table=t" + options))
+                if found:
+                    document(load(node, body.encode(), "?table=t&ask=no" + options))
                 is_text = query(node, "SELECT typeof(v) FROM t ORDER BY rowid DESC LIMIT 1") == [("text",)]
-                c.check(len(found) == bool(said and is_text) and all(f"column v is {said}, but got the text" in w for w in found), f"{declared}, {body!r}: {found}")
+                c.check(f"column v is {said}, but got the text" in found if said and is_text else found == "", f"{declared}, {body!r}: {found}")
     execute(node, "CREATE TABLE p(größe REAL, active BOOL)")
-    found = warnings(c, load(node, f"größe,active\nx'00',1\n{'€' * 9},Yes\n".encode(), "?table=p"))
-    c.check(found == ["column größe is numeric, but got the text '€€€€€...' in line 3; to read numbers, remove words and symbols, delete this load's rows and load with numbers=@1",
-                      "column active is boolean, but got the text 'Yes' in line 3; change such values to 1 or 0, delete this load's rows and load again"], found)
-    found = warnings(c, load(node, json.dumps([{"active": 'a\r\n"\\\x85\u202eb'}]).encode(), "?table=p"))
-    c.check("'a??????b'" in found[0], found)
+    found = refusal(load(node, f"größe,active\nx'00',1\n{'€' * 9},Yes\n".encode(), "?table=p"))
+    c.check("line 3: column größe is numeric, but got the text '€€€€€...'. To read numbers, remove words and symbols, and pass numbers=@1. To keep the text, pass ask=no" in found, found)
+    found = refusal(load(node, json.dumps([{"active": "Yes"}]).encode(), "?table=p"))
+    c.check("is boolean, but got the text 'Yes'. Change such values to 1 or 0" in found and query(node, "SELECT * FROM p") == [], found)
+    found = schema_warnings(c, node, 'CREATE TABLE "a\r\n\\\x85\u202eb"(id BLOB DEFAULT (uuid7()));')
+    c.check("a?????b.id" in found, found)
 
 
 def cr_line_endings(c):
@@ -179,20 +201,20 @@ def warnings_reach_an_owner(c):
     admin.json("PUT", "/databases/shop", {})
     owner = admin.member("shop", harness.grant("select,insert,update,delete,schema,load", "shop")).within("shop")
     proxy = rqproxy.started(c, list(admin.nodes))
-    schema = POSTS % "fts5(body, content=posts)" + "DELETE FROM posts;" + BLOB_IDS + PHONES + "CREATE VIEW v AS SELECT theirs();"
-    c.check(len(warnings(c, owner.on(proxy).request("POST", "/db/load", as_file(schema)))) == 4, "through the proxy")
-    c.check(len(warnings(c, owner.on(proxy).request("POST", "/db/load?table=one", TWO_COLUMNS))) == 2, "rows through the proxy")
+    schema = BLOB_IDS + PHONES + "CREATE VIEW v AS SELECT theirs();"
+    c.check(len(warnings(c, owner.on(proxy).request("POST", "/db/load", as_file(schema)))) == 3, "through the proxy")
+    c.check("numbers=qty,price" in refusal(owner.on(proxy).request("POST", "/db/load?table=one", TWO_COLUMNS)), "rows through the proxy")
     node = admin.nodes[1]
     for name, content in (("app.db", as_file(schema)), ("rows.csv", TWO_COLUMNS)):
         with open(os.path.join(node.work_dir, name), "wb") as file:
             file.write(content)
-    for count, program, *words in ((4, "rqctl", "load", "--yes", "app.db"), (2, "rqsql", ".import rows.csv two"), (0, "rqsql", ".import rows.csv three numbers=qty,price")):
+    for count, program, *words in ((3, "rqctl", "load", "--yes", "app.db"), (0, "rqsql", ".import rows.csv three numbers=qty,price")):
         done = harness.tool(c, node, program, "--database", "shop", *words)
         c.check(done.returncode == 0 and done.stderr.count("Warning:") == count, done)
     with open(os.path.join(node.work_dir, "sizes.csv"), "w", encoding="utf-8") as file:
         file.write("Größe,active\n4 €,Yes\n")
     done = harness.tool(c, node, "rqsql", "-H", "http://" + proxy.address(), "-u", harness.ADMIN, "--database", "shop", "CREATE TABLE sizes(Größe REAL, active BOOLEAN)", ".import sizes.csv sizes")
-    c.check(done.returncode == 0 and "column Größe is numeric, but got the text '4 €'" in done.stderr and "active is boolean" in done.stderr, done)
+    c.check(done.returncode == 1 and "column Größe is numeric, but got the text '4 €'" in done.stderr, done)
     for member in admin.nodes:
         c.check(owner.on(member).rows("SELECT sum(qty) FROM three") == [(1523,)], "the rows on %s" % member.address())
 

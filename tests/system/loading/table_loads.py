@@ -91,6 +91,7 @@ def values_that_a_table_would_not_store(c):
 
 
 ASKS = "a question"
+REFUSED = "text among numbers"
 # The separator, the values of a column, and what a new table and a REAL column hold. None: the texts as they are.
 NUMBERS = [
     (";", ["12,5", "1300,25", "7", "-0,75"], [12.5, 1300.25, 7, -0.75], [12.5, 1300.25, 7, -0.75]),
@@ -99,17 +100,17 @@ NUMBERS = [
     (";", ["1,200", "3,500"], ASKS, ASKS),
     (";", ["12,5", "1.200"], ASKS, ASKS),
     (";", ["12,5", "3.75"], ASKS, ASKS),
-    (";", ["3,1", "3,10"], ASKS, ASKS),
-    (";", ["1,2", "3,4,5"], None, [1.2, "3,4,5"]),
-    (";", ["007,5", "1,5"], None, [7.5, 1.5]),
+    (";", ["3,1", "3,10"], [3.1, 3.1], [3.1, 3.1]),
+    (";", ["1,2", "3,4,5"], None, REFUSED),
+    (";", ["007,5", "1,5"], REFUSED, [7.5, 1.5]),
     (";", ["1234567890,1234567", "1,5"], [1234567890.1234567, 1.5], [1234567890.1234567, 1.5]),
-    (";", ["1234567890,1234568", "1,5"], None, [1234567890.1234567, 1.5]),
-    ("\t", ["10,20", "3,4"], None, [10.2, 3.4]),
+    (";", ["1234567890,1234568", "1,5"], REFUSED, [1234567890.1234567, 1.5]),
+    ("\t", ["10,20", "3,4"], REFUSED, [10.2, 3.4]),
     ("\t", ["10,20", "3,05"], [10.2, 3.05], [10.2, 3.05]),
     (",", ["1,234.50", "1,200", "7.25"], [1234.5, 1200, 7.25], [1234.5, 1200, 7.25]),
-    (",", ["1,234,567", "5"], None, [1234567, 5]),
-    (",", ["1,200", "7.25"], None, ASKS),
-    (",", ["1,200", "999"], None, ASKS),
+    (",", ["1,234,567", "5"], REFUSED, [1234567, 5]),
+    (",", ["1,200", "7.25"], REFUSED, ASKS),
+    (",", ["1,200", "999"], REFUSED, ASKS),
 ]
 
 
@@ -129,9 +130,12 @@ def numbers_with_commas(c):
         execute(node, f"CREATE TABLE real{number}(id, amount REAL)", f"CREATE TABLE text{number}(id, amount TEXT)")
         for table, params, wanted in (("new", "", in_new), ("real", "", in_real), ("text", "", None), ("raw", "&ask=no", None)):
             status, body = send(node, f"{table}{number}", text, params)
-            found = ASKS if status == 400 and "pass decimal=comma or decimal=point" in body else [row[0] for row in query(node, f"SELECT amount FROM {table}{number}")]
+            if status == 400:
+                found = ASKS if "pass decimal=comma or decimal=point" in body else REFUSED if "To keep the text, pass ask=no" in body else body
+            else:
+                found = [row[0] for row in query(node, f"SELECT amount FROM {table}{number}")]
             c.check(found == (wanted or values), f"{values} into {table}: {found}")
-        c.check(previewed(c, node, text) == (in_new or values), f"the preview of {values}")
+        c.check(previewed(c, node, text) == (values if in_new in (None, REFUSED) else in_new), f"the preview of {values}")
     expect(c, node, "SELECT count(*) FROM sqlite_schema WHERE name = 'new3'", [(0,)])
     load(c, node, "answered", "id;amount\n1;1,200\n", "&decimal=point")
     load(c, node, "weights", "price;kg\n12,5;1,200\n")

@@ -466,13 +466,6 @@ def endless_answers(c):
     c.check([a.get("code") for a in said] == [None, None, "SQLITE_TOOBIG", "SQLITE_ABORT", None], "in a transaction: %s" % said)
 
 
-def keys_that_nobody_enforces(c):
-    """Who comes from libSQL expects foreign keys to count."""
-    node = ready(c)
-    node.client().request("POST", "/db/execute", '["CREATE TABLE a(id INTEGER PRIMARY KEY)", "CREATE TABLE b(a REFERENCES a)"]')
-    c.check(node.log_says("The first table with a foreign key was made"), "the operator isn't told that -fk is missing")
-
-
 def settings(c):
     """PRAGMAs that hold for a connection hold for a stream."""
     s = Stream(ready(c))
@@ -575,4 +568,4 @@ def large_bodies(c):
 OF_ANY_ENCODING = (values_and_errors, parameter_names, rollback_without_transaction, requests_of_a_stream, batches, descriptions, cursors, transactions, large_answers)
 
 if __name__ == "__main__":
-    sys.exit(cases.main((*OF_ANY_ENCODING, version_one, before_hrana, bad_bodies, large_bodies, endless_answers, where_a_transaction_goes_on, transactions_that_cannot_begin, keys_that_nobody_enforces, settings, users_who_only_read, clients_that_leave), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((*OF_ANY_ENCODING, version_one, before_hrana, bad_bodies, large_bodies, endless_answers, where_a_transaction_goes_on, transactions_that_cannot_begin, settings, users_who_only_read, clients_that_leave), cases.Case, cases.arguments(__doc__).parse_args()))

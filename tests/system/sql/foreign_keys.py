@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import sqlite3
+import struct
 import subprocess
 import sys
 import threading
@@ -77,20 +78,52 @@ def started(c, name="n1", *flags):
     return node
 
 
+def unenforced(c, *flags):
+    return started(c, "n1", "-fk=false", *flags)
+
+
 def restart(node, *flags):
     node.command[-1:-1] = flags
     node.start()
     node.wait_ready(LONG)
 
 
+def crc32c(data):
+    value = 0xFFFFFFFF
+    for byte in data:
+        value ^= byte
+        for _ in range(8):
+            value = value >> 1 ^ 0x82F63B78 * (value & 1)
+    return value ^ 0xFFFFFFFF
+
+
+def from_before_0_8(c, *flags):
+    """A node whose first log record doesn't set foreign keys (docs/internals/disk-format-consensus.md)."""
+    node = started(c, "n1", *flags)
+    node.stop()
+    shutil.rmtree(os.path.join(node.data_dir, "store"))
+    path, = Path(node.data_dir, "consensus").glob("*.log")
+    log, at, previous = bytearray(path.read_bytes()), 4096, 0
+    log[at + 51] = 0
+    struct.pack_into("<I", log, at + 140, crc32c(log[at + 40:at + 140]))
+    while log[at:at + 4] == b"rqU1":
+        size, = struct.unpack_from("<I", log, at + 4)
+        struct.pack_into("<I", log, at + 32, previous)
+        previous = crc32c(log[8:24] + struct.pack("<Q", at) + log[at:at + 36] + log[at + 40:at + 40 + size])
+        struct.pack_into("<I", log, at + 36, previous)
+        at += 40 + (size + 7) // 8 * 8
+    path.write_bytes(log)
+    restart(node)
+    return node
+
+
 def commands(c):
-    node = started(c)
+    node = unenforced(c)
     c.check(rqctl(node, "foreign-keys", "on")[0] == 0 and rqctl(node, "foreign-keys", "off")[0] == 1, "without violations only off asks")
     c.check(json.loads(rqctl(node, "--json", "--yes", "foreign-keys", "off")[1]) == {"done": True}, "off")
     c.check("oreign keys" not in rqctl(node, "status")[1], "status mentions foreign keys that nobody has declared")
     execute(node, *SCHEMA, "DELETE FROM parent WHERE id < 3", "CREATE TABLE loose(a, b)", "CREATE TABLE \"ba'd\"(a REFERENCES loose(a))",
             "CREATE TABLE pair(k PRIMARY KEY, a, b, FOREIGN KEY(a, b) REFERENCES gone(a, b), FOREIGN KEY(k) REFERENCES parent) WITHOUT ROWID", "INSERT INTO pair VALUES(3, 1, 2)")
-    c.check(node.log_says("run rqctl foreign-keys on"), "the log names the command")
     doctor = program(node, "rqd", "doctor", *node.command[1:])
     for name, (_, out, _) in (("status", rqctl(node, "status")), ("doctor", doctor), ("foreign-keys", rqctl(node, "foreign-keys"))):
         c.check("not enforced" in " ".join(out.split()) and "rqctl foreign-keys on" in " ".join(out.split()), "%s says %r" % (name, out))
@@ -101,7 +134,7 @@ def commands(c):
     c.check(code == 1 and (report["tables"], report["violations"]) == (3, 3) and report["violated_keys"] == [
         {"table": "child", "parent": "parent", "columns": ["parent"], "rows": 2, "rowids": [1, 2]},
         {"table": "pair", "parent": "gone", "columns": ["a", "b"], "rows": 1, "rowids": []}], "check: %s" % out)
-    c.check([(t["table"], "mismatch" in t["error"]) for t in report["malformed_tables"]] == [("ba'd", True)], "the malformed table: %s" % out)
+    c.check([(t["table"], "mismatch" in t["error"]) for t in report["malformed_tables"]] == [("ba'd", True), ("pair", False)], "the malformed table: %s" % out)
     code, out, err = rqctl(node, "foreign-keys", "on")
     c.check(code == 1 and "3 references" in out and "ba'd" in out and "--yes" in err and not get(node, "/db/foreign-keys")["enforced"], "on asks first: %r %r" % (out, err))
     code, out, _ = rqctl(node, "--json", "--yes", "foreign-keys", "on")
@@ -111,7 +144,7 @@ def commands(c):
 
 
 def the_report_is_bounded(c):
-    node = started(c)
+    node = unenforced(c)
     rows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 500) SELECT i FROM n"
     execute(node, *(sql for i in range(120) for sql in ("CREATE TABLE t%d(a REFERENCES nowhere)" % i, "INSERT INTO t%d %s" % (i, rows))), timeout=LONG)
     report = get(node, "/db/foreign-keys/check")
@@ -123,7 +156,7 @@ def the_report_is_bounded(c):
 
 
 def violations_between_check_and_switch(c):
-    node = started(c)
+    node = unenforced(c)
     execute(node, *SCHEMA, "INSERT INTO child VALUES(98)")
     master, terminal = os.openpty()
     command = [os.path.join(os.path.dirname(node.binary), "rqctl"), "-H", node.host, "-p", str(node.http_port), "foreign-keys", "on"]
@@ -150,7 +183,7 @@ def permissions(c):
 
 
 def restarts_and_replay(c):
-    node = started(c, "n1", "-raft-snap-int", "1h")
+    node = from_before_0_8(c, "-raft-snap-int", "1h")
     store, empty = os.path.join(node.data_dir, "store"), os.path.join(node.work_dir, "empty")
     node.stop()
     shutil.copytree(store, empty)
@@ -186,7 +219,8 @@ def restarts_and_replay(c):
 
 def a_changed_configuration(c):
     """The node says whether its next start would fail."""
-    node = c.node("n1", start=False)
+    node = from_before_0_8(c)
+    node.stop()
     config = Path(node.work_dir) / "rq.conf"
     config.write_text("fk = false\n")
     restart(node, "-config", str(config))
@@ -198,7 +232,7 @@ def a_changed_configuration(c):
 
 def nodes_join_with_any_flag(c):
     """The log is whole, so a new node could replay it."""
-    first = started(c, "n1", *PATIENT)
+    first = from_before_0_8(c, *PATIENT)
     history(first)
     nodes = [first]
     for name, flags in (("n2", ["-fk"]), ("n3", []), ("n4", ["-fk", "-raft-non-voter"])):
@@ -219,7 +253,7 @@ def nodes_join_with_any_flag(c):
 
 def the_flag_causes_no_conflict(c):
     """Before the first switch, nodes may differ in -fk. All must still commit the same transactions."""
-    first = started(c, "n1", *PATIENT, "-fk")
+    first = from_before_0_8(c, *PATIENT, "-fk")
     nodes = first, started(c, "n2", *PATIENT, "-join", first.raft_address())
     execute(first, "CREATE TABLE t(v)")
     for node in nodes:
@@ -233,7 +267,7 @@ def the_flag_causes_no_conflict(c):
 
 def switches_among_writes(c):
     """Entries before and after a switch share batches, differently on each node. One member is a witness."""
-    cluster = Cluster(c.args.rqd, 3, c.args.dir, PATIENT)
+    cluster = Cluster(c.args.rqd, 3, c.args.dir, [*PATIENT, "-fk=false"])
     c.nodes.extend(cluster)
     cluster[2].command.insert(-1, "-witness")
     cluster.start()
@@ -272,7 +306,7 @@ def switches_among_writes(c):
 
 
 def sessions_span_a_switch(c):
-    node = started(c)
+    node = unenforced(c)
     execute(node, *SCHEMA)
     plain, off, on = Stream(node), Stream(node), Stream(node)
 
@@ -294,7 +328,7 @@ def sessions_span_a_switch(c):
 
 def transactions_span_a_switch(c):
     """A transaction that has written conflicts with a switch, unless that leaves the setting as it was."""
-    node = started(c)
+    node = unenforced(c)
     execute(node, *SCHEMA)
     s = Stream(node)
     for on, statements, commits in ((True, ["INSERT INTO child VALUES(99)"], False), (False, ["DELETE FROM parent WHERE id = 1", "SELECT count(*) FROM child"], False),
@@ -310,7 +344,7 @@ def transactions_span_a_switch(c):
 
 def rebuilds_span_a_switch(c):
     """Every kind of transaction conflicts with every setting. With foreign keys, the DROP would delete all children."""
-    node = started(c, "n1", "-transaction-turn-timeout", "20ms")       # A switch waits so long for the write lock.
+    node = unenforced(c, "-transaction-turn-timeout", "20ms")       # A switch waits so long for the write lock.
     proxy = Proxy(c.args.rqd, [node], node.work_dir)
     c.nodes.append(proxy)
     proxy.start()
@@ -360,15 +394,15 @@ def rebuilds_span_a_switch(c):
 
 
 def loads_undo_branches_and_past(c):
-    node = started(c)
+    node = unenforced(c)
     execute(node, *SCHEMA)
-    unenforced = delete(node, 1)
+    plain = delete(node, 1)
     branch = document(ask(node, "POST", "/db/branches"))["branch"]
     execute(node, "DELETE FROM parent WHERE id = 5", params="branch=" + branch)
     switch(node, True)
     execute(node, "DELETE FROM parent WHERE id = 6", params="branch=" + branch)
     c.check(children(node, "branch=" + branch, "weak") == [1, 2, 3, 4, 5], "a branch follows the database's setting")
-    document(ask(node, "POST", "/db/undo?from=%d&to=%d" % (unenforced, unenforced)))
+    document(ask(node, "POST", "/db/undo?from=%d&to=%d" % (plain, plain)))
     c.check(ask(node, "POST", "/db/branches/%s/apply" % branch).status != 200 or query(node, "SELECT count(*) FROM parent") == [(6,)], "a branch's orphan is applied")
     cascading = delete(node, 2)
     switch(node, False)
@@ -391,7 +425,7 @@ def loads_undo_branches_and_past(c):
 
 
 def backups(c):
-    node, = c.cluster(1)
+    node, = c.cluster(1, ["-fk=false"])
     c.need(node.log_says("a base backup at entry", LONG), "a base backup is stored")
     first, second, _ = history(node)
     last = execute(node, "CREATE TABLE last(x)", params="raft_index")["raft_index"]
@@ -408,12 +442,59 @@ def backups(c):
     c.write_config(continuous=False, interval="200ms")
     restart(node)
     wait_for("a full backup", LONG, lambda: os.path.exists(os.path.join(c.objects, "db.sqlite.gz")))
-    code, said = c.command(c.node("n4", start=False).data_dir)
-    c.check(code == 0 and "rqctl foreign-keys on" in said, "rqd restore says that a full backup lacks the setting: %s" % said)
-    c.check(started(c, "n5", "-auto-restore", c.config).log_says("rqctl foreign-keys on"), "so does -auto-restore")
+    # A full backup records the setting, whatever -fk says. For a copy without its metadata, -fk decides.
+    agrees(c, c.restore("n4"), "restored from a full backup")
+    agrees(c, started(c, "n5", "-auto-restore", c.config, "-fk=false"), "after -auto-restore")
+    node.stop()
+    for path in Path(c.objects).rglob("*"):
+        if path.is_file() and path.name != "db.sqlite.gz":
+            path.unlink()
+    restored = c.node("n6", start=False)
+    code, said = c.command(restored.data_dir)
+    c.check(code == 0 and "rqctl foreign-keys on" in said, "rqd restore says that the backup lacks the setting: %s" % said)
+    restart(restored)
+    agrees(c, restored, "restored without the setting", on=False)
+    agrees(c, started(c, "n7", "-auto-restore", c.config), "after -auto-restore without the setting", on=False)
+    agrees(c, started(c, "n8", "-auto-restore", c.config, "-fk"), "after -auto-restore with -fk")
 
 
-TESTS = [commands, the_report_is_bounded, violations_between_check_and_switch, permissions, restarts_and_replay, a_changed_configuration, nodes_join_with_any_flag, switches_among_writes,
+def new_clusters_enforce_them(c):
+    """Until somebody has chosen that, a file with cascading actions is ambiguous."""
+    nodes = c.started(3, PATIENT).nodes
+    node, script = nodes[1], ";".join(SCHEMA)
+
+    def load(sql, as_file, params=""):
+        with closing(sqlite3.connect(":memory:")) as db:
+            db.executescript(sql)
+            response = node.client(LONG).request("POST", "/db/load" + params, db.serialize() if as_file else sql.encode())
+        return response.body.decode() if response.status == 400 else document(response) and ""
+
+    c.check(all(get(one, "/db/foreign-keys")["enforced"] for one in nodes), "before the first write")
+    node.stop()
+    restart(node)
+    for as_file in (False, True):
+        for sql, text in ((script, "rqctl foreign-keys off instead"), ("CREATE TABLE c(a REFERENCES gone(id))", '"gone", which does not exist'),
+                          ("CREATE TABLE p(a); CREATE TABLE c(a REFERENCES p(a))", "unique index")):
+            c.check(text in load(sql, as_file) and query(node, "SELECT name FROM sqlite_schema", "strong") == [], f"{sql}: {load(sql, as_file)}")
+    c.check(load("CREATE TABLE p(a UNIQUE); CREATE TABLE c(a REFERENCES P(a))", True) == "", "keys without actions")
+    execute(node, *SCHEMA)
+    index = delete(node, 2)
+    c.check(load("CREATE TABLE more(a)", False) == "", "SQL that adds no key")
+    dropped = execute(node, "DROP TABLE child", params="raft_index")["raft_index"]
+    c.check(rqctl(node, "--yes", "undo", str(dropped))[0] == 0 and children(node) == AFTER_HISTORY, "undo restores a table with a cascading key")
+    archive = os.path.join(node.work_dir, "all.tar")
+    for words in (["backup", "--all", archive], ["--yes", "database", "restore", "default", "--as-of", str(index)], ["--yes", "load", "--all", archive]):
+        code, _, err = rqctl(node, *words)
+        c.check(code == 0, f"{words}: {err}")
+    for one in nodes:
+        agrees(c, one, "by default")
+    c.check(load(script, True) == "", "after the archive has made the choice")
+    c.check("cannot work" in load("CREATE TABLE c(a REFERENCES gone)", True) and load("CREATE TABLE c(a REFERENCES gone)", True, "?force") == "", "?force")
+    code, out, _ = rqctl(node, "foreign-keys", "check")
+    c.check(code == 1 and "gone" in out, "the check names a missing parent: " + out)
+
+
+TESTS = [new_clusters_enforce_them, commands, the_report_is_bounded, violations_between_check_and_switch, permissions, restarts_and_replay, a_changed_configuration, nodes_join_with_any_flag, switches_among_writes,
          the_flag_causes_no_conflict, sessions_span_a_switch, transactions_span_a_switch, rebuilds_span_a_switch, loads_undo_branches_and_past, backups]
 
 if __name__ == "__main__":

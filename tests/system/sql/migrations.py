@@ -102,7 +102,7 @@ def main():
     exit_on_sigterm()
     tally = Tally()
     for recording in sorted(glob.glob(os.path.join(HERE, "migrations", "*%s*.sql" % args.only))):
-        for flags, foreign_keys, send in ((["-fk"], "ON", compare), ([], "OFF", compare), (["-fk"], "ON", load)):
+        for flags, foreign_keys, send in ((["-fk"], "ON", compare), (["-fk=false"], "OFF", compare), (["-fk"], "ON", load)):
             name = "%s, foreign keys %s, %s" % (os.path.basename(recording)[:-4], foreign_keys, "as a load" if send is load else "as requests")
             node = Node(args.rqd, flags=flags)
             try:

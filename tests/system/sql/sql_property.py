@@ -242,7 +242,7 @@ def main():
     exit_on_sigterm()
     tally = Tally()
     begin, statements, errors, seeds = time.monotonic(), 0, 0, 0
-    nodes, empty = [Node(args.rqd), Node(args.rqd, flags=["-fk"])], empty_database()
+    nodes, empty = [Node(args.rqd, flags=["-fk=false"]), Node(args.rqd, flags=["-fk"])], empty_database()
     try:
         for node in nodes:
             node.start()

@@ -156,7 +156,7 @@ def loads_again(text):
 
 @guide_form.plain
 def unenforced_foreign_keys(c):
-    node = c.node("n1")
+    node = c.node("n1", "-fk=false")
     node.wait_ready()
     execute(node, "CREATE TABLE parent(id INTEGER PRIMARY KEY)", "CREATE TABLE child(parent REFERENCES parent)")
     b = console_of(c, node).browser

@@ -90,7 +90,7 @@ def tables_made_for_a_load(c):
 
     path = os.path.join(node.work_dir, "keys.db")
     with contextlib.closing(sqlite3.connect(path)) as db:
-        db.executescript("CREATE TABLE parent(id INTEGER PRIMARY KEY); CREATE TABLE child(parent REFERENCES parent)")
+        db.executescript("CREATE TABLE child(parent REFERENCES parent)")
     for is_enforced in (True, False):
         document(ask(node, "PUT" if is_enforced else "DELETE", "/db/foreign-keys"))
         b.js("document.querySelector('#load-file').value = ''")    # as a click does, so that the same file can be chosen again
@@ -100,8 +100,7 @@ def tables_made_for_a_load(c):
         b.press(".choice button", "Load")
         b.one("dialog", "-wal file")
         b.press("dialog button", "Replace")
-        said = b.one(".progress", "Loaded").text
-        c.check(("does not enforce them" in said) != is_enforced, "foreign keys enforced: %s; the console says: %s" % (is_enforced, said))
+        b.one(".progress", "a foreign key cannot work" if is_enforced else "Loaded")
 
 
 def exact_values(c):

@@ -44,7 +44,7 @@ static void test_refused(void **state) {
         bytes[12] = 4;
         assert_int_equal(load_chunk_decode(rq_bytes_of(bytes, sizeof bytes), &back, &data), RQ_OK);
         assert_true(back.only_new && !back.last && !back.text);
-        bytes[12] = 128;
+        bytes[13] = 1;
         assert_int_equal(load_chunk_decode(rq_bytes_of(bytes, sizeof bytes), &back, &data), RQ_EVERSION);
 }
 

@@ -63,7 +63,7 @@ static void test_unknown_flags_are_a_newer_version(void **state) {
         uint8_t bytes[RECORD_HEADER_BYTES + sizeof body_text - 1];
         record_header header;
         for (size_t i = 0; i < sizeof places / sizeof places[0]; i++)
-                for (int bit = places[i] == 11 ? 2 : places[i] == 84; bit < 8; bit++) {
+                for (int bit = places[i] == 11 ? 4 : places[i] == 84; bit < 8; bit++) {
                         sample(bytes, &header);
                         bytes[places[i]] |= (uint8_t) (1 << bit);
                         rq_put_u32(bytes + 100, rq_crc32c(0, bytes, 100));

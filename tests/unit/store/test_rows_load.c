@@ -78,7 +78,8 @@ static void load(bed *b, rq_buf *file) {
         assert_true(fd >= 0);
         (void) unlink(path);
         assert_int_equal(write(fd, file->data, file->size), file->size);
-        assert_int_equal(sql_load_run(&b->context, &header, fd, 0, b->context.json, &b->outcome), RQ_OK);
+        assert_int_equal(sql_load_run(&b->context, &header, fd, 0, &(load_demands) {0}, b->context.json, &b->outcome),
+                         RQ_OK);
         assert_true(sqlite3_get_autocommit(b->p->writer));
         (void) close(fd);
 }

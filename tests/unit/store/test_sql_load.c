@@ -75,7 +75,7 @@ static rq_err load_bytes(bed *b, const char *text, size_t size) {
                 .index = 1, .clock_us = 1767225600000000u, .seed = 5, .step_budget = b->step_budget
         };
         int fd = fd_of(text, size);
-        rq_err r = sql_load_run(&b->context, &header, fd, 0, b->context.json, &b->outcome);
+        rq_err r = sql_load_run(&b->context, &header, fd, 0, &(load_demands) {0}, b->context.json, &b->outcome);
         (void) close(fd);
         assert_true(sqlite3_get_autocommit(b->p->writer));
         return r;
@@ -626,7 +626,8 @@ static void test_the_machines_trouble(void **state) {
         b.disk_full = false;
         (void) files_failure(b.p->files, true); /* as the applier does */
         assert_int_equal(tables(&b), 0);
-        assert_int_equal(sql_load_run(&b.context, &header, -1, 0, NULL, &b.outcome), RQ_EIO); /* it can't be read */
+        assert_int_equal(sql_load_run(&b.context, &header, -1, 0, &(load_demands) {0}, NULL, &b.outcome),
+                         RQ_EIO); /* it can't be read */
         assert_true(sqlite3_get_autocommit(b.p->writer));
         takes(&b, text);
         assert_int_equal(number(b.p->writer, "SELECT count(*) FROM t"), 1);

@@ -20,17 +20,12 @@ const KINDS = {
 /** The codes of errors after which the load may have been applied (docs/reference/errors.md). A proxy's response has no code. */
 const MAY_BE_LOADED = new Set(["", "INTERNAL", "OUTCOME_UNKNOWN", "ALREADY_APPLIED", "RESULT_LOST"]);
 
+/** A load in which a statement has failed has status 400, and its error in the results. @param {XMLHttpRequest} sent */
+const hasResults = (sent) => sent.status === 200 || (sent.status === 400 && sent.responseText.startsWith('{"results":['));
+
 /** The browser joins repeated headers with commas, so this reads the body. @param {XMLHttpRequest} sent @returns {string[]} */
 function warningsOf(sent) {
-  return sent.status === 200 && sent.getResponseHeader("X-Rq-Warning") !== null ? JSON.parse(sent.responseText).warnings ?? [] : [];
-}
-
-const UNENFORCED_KEYS = tagged("SELECT 1 FROM pragma_foreign_keys AS p, sqlite_schema AS s WHERE NOT p.foreign_keys AND s.type = 'table' AND s.rootpage > 0 AND EXISTS (SELECT 1 FROM pragma_foreign_key_list(s.name)) LIMIT 1");
-
-/** A SQLite file doesn't record whether its application has enforced foreign keys. @returns {Promise<string[]>} */
-async function keyWarnings() {
-  const { results } = await run(JSON.stringify([UNENFORCED_KEYS])).catch(() => ({ results: [] }));
-  return results[0]?.length > 0 ? ["the file has foreign keys, but this database does not enforce them. To enforce them, run rqctl foreign-keys on"] : [];
+  return hasResults(sent) && sent.getResponseHeader("X-Rq-Warning") !== null ? JSON.parse(sent.responseText).warnings ?? [] : [];
 }
 
 /**
@@ -41,7 +36,7 @@ async function keyWarnings() {
 function outcome(sent) {
   const { status, responseText: text } = sent;
   if (status === 0) return { text: "The connection was lost. Check the data before you load the file again.", isError: true };
-  if (status !== 200) {
+  if (!hasResults(sent)) {
     const isRefused = status < 500 || !MAY_BE_LOADED.has(sent.getResponseHeader("X-Rq-Error") ?? "");
     return { text: text.trim() || `The node responded with status ${status}.`, isError: true, isRefused };
   }
@@ -106,11 +101,11 @@ export class Load {
       this.progress.wait("Uploaded. Applying …");
     };
     sending.onabort = () => this.end("Stopped. Nothing was loaded, unless the upload had finished.", true, !isUploaded);
-    sending.onloadend = async () => {
+    sending.onloadend = () => {
       if (sending.readyState !== XMLHttpRequest.DONE || this.button.disabled === false) return;
       const { text, isError, isRefused } = outcome(sending);
       const took = isError ? "" : ` It took ${seconds((performance.now() - this.progress.since) / 1000)}.`;
-      const warnings = [...warningsOf(sending), ...(replaces && !isError ? await keyWarnings() : [])];
+      const warnings = warningsOf(sending);
       this.end(text + took + warnings.map((warning) => ` Warning: ${warning}.`).join(""), isError, isRefused);
       if (!isError) readCatalog().catch(() => {});
     };
