@@ -121,8 +121,8 @@ static const rq_flag flags[] = {
                  "how long a candidate waits for votes (-raft-heartbeat-timeout applies instead)", IN(RAFT),
                  NO_EFFECT, .min = 5 * MS),
         DURATION("raft-leader-lease-timeout", "0s", CONSENSUS,
-                 "how long a leader serves weak reads without hearing from a majority; 0: 3/4 of "
-                 "-raft-heartbeat-timeout", IN(RAFT), .min = 5 * MS, .zero_off = true),
+                 "how long a leader serves weak reads without hearing from a majority; 0: four round trips, at least "
+                 "20 ms", IN(RAFT), .min = 5 * MS, .zero_off = true),
         DURATION("raft-commit-timeout", "100ms", CONSENSUS,
                  "heartbeat interval of an idle leader; limited to 1/5 of -raft-heartbeat-timeout", IN(RAFT),
                  .min = MS),

@@ -106,10 +106,12 @@ static void receive(node *n) {
                 m.heartbeat.announced = some_index(n);
                 m.heartbeat.round_trip_us = near(n, 50);
                 m.heartbeat.interval_us = near(n, 50);
+                m.heartbeat.lease_us = near(n, 50);
                 break;
         case RAFT_MSG_HEARTBEAT_REPLY:
                 m.heartbeat_reply.round = near(n, 8);
                 m.heartbeat_reply.index = some_index(n);
+                m.heartbeat_reply.lease_us = near(n, 50);
                 break;
         case RAFT_MSG_READ:
                 m.read.weak = below(n, 2);

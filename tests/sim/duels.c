@@ -45,6 +45,7 @@ static void set_both(world *w, unsigned node, bool cut) {
 static void end_play(world *w) {
         for (unsigned i = 0; i < w->node_count; i++) {
                 set_outgoing(w, i, false);
+                net_set_rejecting(w, i, false);
                 w->net.slow_us[i] = 0;
         }
         w->duels.on = false;
@@ -66,6 +67,15 @@ static void play_transfer(world *w) {
                 break;
         default: end_play(w); break;
         }
+}
+
+static void play_rejected(world *w) {
+        if (w->duels.step++ > 0) {
+                end_play(w);
+                return;
+        }
+        net_set_rejecting(w, w->duels.target, true);
+        plan_step(w, w->tuning.election_us + world_random(w, 2 * w->tuning.election_us));
 }
 
 /* Slower by and by, or it loses its role for that alone. */
@@ -318,6 +328,7 @@ static void begin(world *w) {
                 [DUEL_TRANSFER_AND_CUT] = "duel: transfer and cut", [DUEL_SLOW_AND_CUT] = "duel: slow and cut",
                 [DUEL_OLDER_TERM] = "duel: older term", [DUEL_OWN_REMOVAL] = "duel: own removal",
                 [DUEL_LATE_MEMBER] = "duel: late member", [DUEL_NEEDED] = "duel: needed for a majority",
+                [DUEL_REJECTED] = "duel: rejected by a firewall",
         };
         unsigned leader = leader_but(w, w->node_count);
         if (leader == w->node_count) {
@@ -328,7 +339,7 @@ static void begin(world *w) {
         if (rival == leader)
                 rival = (leader + 1) % w->founder_count;
         static const duel_play plays[] = { DUEL_TRANSFER_AND_CUT, DUEL_SLOW_AND_CUT, DUEL_SLOW_AND_CUT, DUEL_OLDER_TERM,
-                DUEL_OWN_REMOVAL, DUEL_LATE_MEMBER };
+                DUEL_OWN_REMOVAL, DUEL_LATE_MEMBER, DUEL_REJECTED };
         w->duels = (duels) { .on = true, .play = plays[world_random(w, sizeof plays / sizeof *plays)], .target = leader,
                 .rival = rival };
         if (w->tuning.body_bytes >= DUEL_LONG_BODY && world_chance(w, 600))
@@ -367,6 +378,7 @@ void duels_on_duel(world *w) {
         case DUEL_OWN_REMOVAL: play_own_removal(w); break;
         case DUEL_LATE_MEMBER: play_late_member(w); break;
         case DUEL_NEEDED: play_needed(w); break;
+        case DUEL_REJECTED: play_rejected(w); break;
         case DUEL_PLAYS: break;
         }
 }

@@ -17,6 +17,7 @@ typedef enum duel_play {
         DUEL_OWN_REMOVAL,       /* one voter stays, restarts and is alone */
         DUEL_LATE_MEMBER,       /* misses many changes of members */
         DUEL_NEEDED,            /* who is behind the log is needed for a majority, and the leader has started anew */
+        DUEL_REJECTED,          /* a firewall makes the leader look crashed, while it still serves reads */
         DUEL_PLAYS,
 } duel_play;
 

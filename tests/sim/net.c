@@ -96,6 +96,13 @@ void net_break(world *w, unsigned from, unsigned to, peer_class class) {
                         reset(w, c);
 }
 
+void net_set_rejecting(world *w, unsigned node, bool rejects) {
+        w->net.rejects[node] = rejects;
+        for (connection *c = w->net.connections; rejects && c < w->net.connections + w->net.slot_count; c++)
+                if (c->number != 0 && (c->ends[0].node == node || c->ends[1].node == node))
+                        reset(w, c);
+}
+
 void net_unplug(world *w, sim_node *n) {
         n->unplugged = true;
         for (connection *c = w->net.connections; c < w->net.connections + w->net.slot_count; c++) {
@@ -226,8 +233,10 @@ void net_on_connect(world *w, const event *e) {
                 plan(w, RETRY_US / 2 + world_random(w, RETRY_US), EVENT_CONNECT, c, NET_ACCEPTOR, NULL);
                 return;
         }
-        transmit(w, c, NET_ACCEPTOR, signal_new(target->listener != NULL ? PACKET_CONNECTED : PACKET_REFUSED));
-        if (target->listener == NULL)
+        const bool is_rejected = !w->healed && (w->net.rejects[c->ends[0].node] || w->net.rejects[c->ends[1].node]);
+        const bool is_refused = is_rejected || target->listener == NULL;
+        transmit(w, c, NET_ACCEPTOR, signal_new(is_refused ? PACKET_REFUSED : PACKET_CONNECTED));
+        if (is_refused)
                 return;
         c->ends[NET_ACCEPTOR].is_open = true;
         port_socket_accept(w, c);

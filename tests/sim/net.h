@@ -51,6 +51,7 @@ typedef struct net {
         size_t slot_count;                        /* that were ever used */
         uint64_t last_number;
         bool cut[NET_NODES_MAX][NET_NODES_MAX];   /* from, to */
+        bool rejects[NET_NODES_MAX];              /* a firewall refuses every connection from or to this node */
         uint64_t slow_us[NET_NODES_MAX];          /* extra latency of a node */
         uint64_t messages, bytes;
         uint64_t loss, duplication, delay, replay; /* per mille, of single frames; 0 except in wild mode */
@@ -72,6 +73,7 @@ void net_on_timeout(world *w, const event *e);
 /* Faults. */
 void net_break(world *w, unsigned from, unsigned to, peer_class class);
 void net_set_cut(world *w, unsigned from, unsigned to, bool cut);
+void net_set_rejecting(world *w, unsigned node, bool rejects);
 void net_unplug(world *w, sim_node *n); /* its machine is off: nobody is told */
 
 #endif

@@ -204,7 +204,8 @@ static consensus_config config_of(const world *w, const sim_node *n) {
                 .auth_file = "", .join_as = "", .step_down = true,
                 .priority = w->gateways.has_priority && n->number == 0,
                 .heartbeat_us = t->heartbeat_us * t->pace, .election_us = t->election_us * t->pace,
-                .lease_us = t->lease_us * t->pace, .disk_stall_us = t->disk_stall_us * t->pace,
+                .lease_us = t->lease_us * t->pace, .lease_min_us = t->lease_min_us * t->pace,
+                .disk_stall_us = t->disk_stall_us * t->pace,
                 .contact_interval_us = n->uplink.contact_interval_us * t->pace, .segment_bytes = t->segment_bytes,
                 .log_kept_bytes = t->snapshots ? t->log_kept_bytes : UINT64_MAX,
                 /* While faults continue, a snapshot may be too old when it arrives. In the end it must suffice. */

@@ -71,6 +71,7 @@ static void tune(world *w) {
         t->election_us = t->heartbeat_us * (6 + world_random(w, 6));
         t->drift_ppm = calm ? 0 : one_of(w, (const uint64_t[]) { 0, 200, 50000 }, 3);
         t->lease_us = world_chance(w, 500) ? t->election_us * 3 / 4 : 0;
+        t->lease_min_us = rq_hash_mix(w->o.seed, 11) % 2 == 0 ? t->heartbeat_us / 5 : 0;
         t->disk_stall_us = t->election_us * (2 + world_random(w, 6));
         t->latency_us = one_of(w, latencies, 3);
         t->latency_more_us = t->latency_us * (1 + world_random(w, 3));

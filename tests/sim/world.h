@@ -42,7 +42,7 @@ typedef struct world_options {
 
 /* Chosen by the seed for the whole run. */
 typedef struct world_tuning {
-        uint64_t heartbeat_us, election_us, lease_us, disk_stall_us;
+        uint64_t heartbeat_us, election_us, lease_us, lease_min_us, disk_stall_us;
         uint64_t latency_us;     /* of messages, at least; up to ... */
         uint64_t latency_more_us;
         uint64_t disk_us, disk_more_us;

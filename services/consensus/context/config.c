@@ -26,6 +26,8 @@ static void read_times(const rq_config *config, consensus_config *c) {
         c->heartbeat_us = times.heartbeat_us;
         c->election_us = times.election_us;
         c->lease_us = times.lease_us;
+        /* By default the lease is short: it ends before a follower would campaign after the leader's crash anyway. */
+        c->lease_min_us = rq_config_duration_us(config, "raft-leader-lease-timeout") == 0 ? 20000 : 0;
         c->disk_stall_us = 4 * times.election_us > DISK_STALL_US_MIN ? 4 * times.election_us : DISK_STALL_US_MIN;
         c->join_interval_us = (uint64_t) rq_config_duration_us(config, "join-interval");
         c->reap_voter_us = (uint64_t) rq_config_duration_us(config, "raft-reap-node-timeout");

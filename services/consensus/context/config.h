@@ -34,7 +34,7 @@ typedef struct consensus_config {
         bool joins_as_user;        /* -join-as, with -auth: the gateway tells the credentials to show */
         uint64_t reap_voter_us, reap_learner_us; /* members that were silent for so long are removed; 0: never */
         uint64_t forming_timeout_us;
-        uint64_t heartbeat_us, election_us, lease_us, disk_stall_us; /* see raft/raft.h */
+        uint64_t heartbeat_us, election_us, lease_us, lease_min_us, disk_stall_us; /* see raft/raft.h */
         uint64_t log_kept_bytes;   /* how much of the log is kept for members that are away */
         uint64_t log_held_bytes;   /* and for members that are getting a snapshot */
         uint64_t segment_bytes;    /* of a new segment */

@@ -47,7 +47,7 @@ static rq_err build_raft(driver *d, const driver_options *options) {
                 .read_round_first = (rq_rng_next(&d->rng) >> 1) | 1,
                 .heartbeat_us = options->heartbeat_us,
                 .election_us = options->election_us,
-                .lease_us = options->lease_us,
+                .lease_us = options->lease_us, .lease_min_us = options->lease_min_us,
                 .disk_stall_us = options->disk_stall_us,
                 .witness = options->witness, .quiet_us = options->quiet_us,
                 .window_messages = DRIVER_WINDOW_MESSAGES,

@@ -56,7 +56,7 @@ typedef struct driver_options {
         uint64_t random_seed;
         rq_hash_key seed_key; /* secret, so that the seed of one entry doesn't reveal those of others */
         uint64_t now_us;
-        uint64_t heartbeat_us, election_us, lease_us, disk_stall_us, quiet_us; /* see raft.h */
+        uint64_t heartbeat_us, election_us, lease_us, lease_min_us, disk_stall_us, quiet_us; /* see raft.h */
 } driver_options;
 
 typedef struct driver_proposal {

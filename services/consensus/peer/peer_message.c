@@ -26,14 +26,18 @@ enum {
         FOUND_RECORD_BYTES_MAX = RECORD_HEADER_BYTES + MEMBERSHIP_BYTES_MAX,
 };
 
-/* The exact size of the body of each of Raft's messages. 0: there is no such type. */
+static bool may_have_lease(uint16_t type) {
+        return type == peer_raft_type(RAFT_MSG_HEARTBEAT) || type == peer_raft_type(RAFT_MSG_HEARTBEAT_REPLY);
+}
+
+/* The size of the body of each of Raft's messages, without a lease. 0: there is no such type. */
 static size_t raft_body_bytes(unsigned type) {
         switch (type) {
         case RAFT_MSG_VOTE: return RAFT_HEAD_BYTES + 32;
         case RAFT_MSG_VOTE_REPLY: return RAFT_HEAD_BYTES + 16;
         case RAFT_MSG_APPEND: return RAFT_HEAD_BYTES + 32;
         case RAFT_MSG_APPEND_REPLY: return RAFT_HEAD_BYTES + 32;
-        case RAFT_MSG_HEARTBEAT: return RAFT_HEAD_BYTES + 32; /* or PEER_SHORT_HEARTBEAT_BYTES */
+        case RAFT_MSG_HEARTBEAT: return PEER_PACED_HEARTBEAT_BYTES; /* or PEER_SHORT_HEARTBEAT_BYTES */
         case RAFT_MSG_HEARTBEAT_REPLY: return RAFT_HEAD_BYTES + 16;
         case RAFT_MSG_TIMEOUT_NOW: return RAFT_HEAD_BYTES;
         case RAFT_MSG_READ: return RAFT_HEAD_BYTES + 16;
@@ -93,6 +97,8 @@ bool peer_type_limits(uint16_t type, uint32_t *ret_body_bytes_max, uint32_t *ret
         }
         if (type >= PEER_RAFT_FIRST && type <= PEER_RAFT_LAST)
                 body = (uint32_t) raft_body_bytes((unsigned) type - PEER_RAFT_FIRST);
+        if (may_have_lease(type))
+                body += PEER_LEASE_BYTES;
         if (body == 0)
                 return false;
         *ret_body_bytes_max = body;
@@ -277,6 +283,14 @@ static void encode_read(const raft_message *m, uint8_t *p) {
         rq_put_u64(p + 16, m->read_reply.index);
 }
 
+/* Returns the size of the body with the lease. */
+static size_t append_lease(uint8_t *body, size_t size, uint64_t lease_us) {
+        if (lease_us == 0)
+                return size;
+        rq_put_u64(body + size, lease_us);
+        return size + PEER_LEASE_BYTES;
+}
+
 /* Returns the size of the body, which is the short one if the rest is zero. */
 static size_t encode_heartbeat(const raft_message *m, uint8_t *p) {
         const uint64_t round_trip_us = m->heartbeat.round_trip_us,
@@ -286,8 +300,8 @@ static size_t encode_heartbeat(const raft_message *m, uint8_t *p) {
         rq_put_u64(p + 16, m->heartbeat.announced);
         rq_put_u32(p + 24, round_trip_us < UINT32_MAX ? (uint32_t) round_trip_us : UINT32_MAX);
         rq_put_u32(p + 28, (interval_ms < INT32_MAX ? (uint32_t) interval_ms : INT32_MAX) << 1 | m->heartbeat.no_reply);
-        return (rq_get_u64(p + 16) | rq_get_u64(p + 24)) == 0 ? PEER_SHORT_HEARTBEAT_BYTES
-                                                              : raft_body_bytes(RAFT_MSG_HEARTBEAT);
+        const bool is_short = (rq_get_u64(p + 16) | rq_get_u64(p + 24) | m->heartbeat.lease_us) == 0;
+        return is_short ? PEER_SHORT_HEARTBEAT_BYTES : PEER_PACED_HEARTBEAT_BYTES;
 }
 
 size_t peer_raft_encode(const raft_message *m, uint8_t out[static PEER_RAFT_BYTES_MAX]) {
@@ -298,11 +312,11 @@ size_t peer_raft_encode(const raft_message *m, uint8_t out[static PEER_RAFT_BYTE
         case RAFT_MSG_VOTE_REPLY: encode_vote(m, p); break;
         case RAFT_MSG_APPEND:
         case RAFT_MSG_APPEND_REPLY: encode_append(m, p); break;
-        case RAFT_MSG_HEARTBEAT: return encode_heartbeat(m, p);
+        case RAFT_MSG_HEARTBEAT: return append_lease(out, encode_heartbeat(m, p), m->heartbeat.lease_us);
         case RAFT_MSG_HEARTBEAT_REPLY:
                 rq_put_u64(p, m->heartbeat_reply.round);
                 rq_put_u64(p + 8, m->heartbeat_reply.index);
-                break;
+                return append_lease(out, raft_body_bytes(m->type), m->heartbeat_reply.lease_us);
         case RAFT_MSG_READ:
         case RAFT_MSG_READ_REPLY: encode_read(m, p); break;
         case RAFT_MSG_TRANSFER: rq_put_u64(p, m->transfer.target); break;
@@ -373,7 +387,7 @@ static rq_err decode_read(raft_message *m, const uint8_t *p) {
         return get_flags(p, FLAG_0, &m->read_reply.refused, NULL);
 }
 
-static rq_err decode_heartbeat(raft_message *m, const uint8_t *p, bool is_short) {
+static rq_err decode_heartbeat(raft_message *m, const uint8_t *p, bool is_short, uint64_t lease_us) {
         m->heartbeat.commit = rq_get_u64(p);
         m->heartbeat.round = rq_get_u64(p + 8);
         if (is_short)
@@ -382,7 +396,8 @@ static rq_err decode_heartbeat(raft_message *m, const uint8_t *p, bool is_short)
         m->heartbeat.round_trip_us = rq_get_u32(p + 24);
         m->heartbeat.interval_us = (uint64_t) (rq_get_u32(p + 28) >> 1) * 1000;
         m->heartbeat.no_reply = (rq_get_u32(p + 28) & 1) != 0;
-        return (rq_get_u64(p + 16) | rq_get_u64(p + 24)) != 0 ? RQ_OK : RQ_EPROTO;
+        m->heartbeat.lease_us = lease_us;
+        return (rq_get_u64(p + 16) | rq_get_u64(p + 24) | lease_us) != 0 ? RQ_OK : RQ_EPROTO;
 }
 
 rq_err peer_raft_decode(uint16_t type, rq_bytes body, raft_message *ret_message) {
@@ -392,7 +407,9 @@ rq_err peer_raft_decode(uint16_t type, rq_bytes body, raft_message *ret_message)
                 return RQ_EPROTO;
         const size_t size = raft_body_bytes((unsigned) type - PEER_RAFT_FIRST);
         const bool is_short = type == peer_raft_type(RAFT_MSG_HEARTBEAT) && body.size == PEER_SHORT_HEARTBEAT_BYTES;
-        if (size == 0 || (body.size != size && !is_short))
+        const bool has_lease = may_have_lease(type) && body.size == size + PEER_LEASE_BYTES;
+        const uint64_t lease_us = has_lease ? rq_get_u64(body.data + size) : 0;
+        if (size == 0 || (body.size != size && !is_short && lease_us == 0))
                 return RQ_EPROTO;
         m.type = (raft_message_type) (type - PEER_RAFT_FIRST);
         m.from = rq_get_u64(body.data);
@@ -404,10 +421,11 @@ rq_err peer_raft_decode(uint16_t type, rq_bytes body, raft_message *ret_message)
         case RAFT_MSG_VOTE_REPLY: r = decode_vote(&m, p); break;
         case RAFT_MSG_APPEND:
         case RAFT_MSG_APPEND_REPLY: r = decode_append(&m, p); break;
-        case RAFT_MSG_HEARTBEAT: r = decode_heartbeat(&m, p, is_short); break;
+        case RAFT_MSG_HEARTBEAT: r = decode_heartbeat(&m, p, is_short, lease_us); break;
         case RAFT_MSG_HEARTBEAT_REPLY:
                 m.heartbeat_reply.round = rq_get_u64(p);
                 m.heartbeat_reply.index = rq_get_u64(p + 8);
+                m.heartbeat_reply.lease_us = lease_us;
                 break;
         case RAFT_MSG_READ:
         case RAFT_MSG_READ_REPLY: r = decode_read(&m, p); break;

@@ -17,6 +17,8 @@ enum {
         PEER_FOUND_BYTES      = 8,
         PEER_RAFT_BYTES_MAX   = 64,
         PEER_SHORT_HEARTBEAT_BYTES = 40, /* the part of the body that minors below PEER_MINOR_PACE know */
+        PEER_PACED_HEARTBEAT_BYTES = 56, /* likewise for PEER_MINOR_LEASE */
+        PEER_LEASE_BYTES      = 8,       /* at the end of a heartbeat or its reply, unless the lease is 0 */
         PEER_FORWARD_BYTES    = 48,
         PEER_REFUSED_BYTES    = 40,
         PEER_JOIN_BYTES       = 8,

@@ -1,6 +1,6 @@
 /* The versions of the protocol between nodes. Compare a peer's minor only with these names.
  *
- * Releases 0.1 to 0.6 have the minors 3, 6, 7, 8, 9 and 9. docs/internals/wire.md describes the messages. */
+ * Releases 0.1 to 0.7 have the minors 3, 6, 7, 8, 9, 9 and 10. docs/internals/wire.md describes the messages. */
 #ifndef RQ_CONSENSUS_PEER_VERSIONS_H
 #define RQ_CONSENSUS_PEER_VERSIONS_H
 
@@ -10,7 +10,7 @@
 
 enum {
         PEER_VERSION        = 1,
-        PEER_PROTOCOL_MINOR = 10, /* of this build; an older receiver can ignore what a minor adds */
+        PEER_PROTOCOL_MINOR = 11, /* of this build; an older receiver can ignore what a minor adds */
         PEER_FEATURE_LEVEL  = RECORD_FEATURE_LEVEL, /* for additions that all members must know before they are used */
 };
 
@@ -46,6 +46,7 @@ enum {
         PEER_MINOR_COMPRESSION      = 10,
         PEER_MINOR_BACKUP_TIMES     = 10, /* BACKUPS may have a payload */
         PEER_MINOR_REPAIR           = 10, /* RELAY and REPAIRS */
+        PEER_MINOR_LEASE            = 11, /* HEARTBEAT asks for a lease, and its reply grants one */
 };
 
 #endif

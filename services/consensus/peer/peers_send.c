@@ -43,6 +43,11 @@ rq_err peers_send(peers *p, const raft_message *message) {
         size_t size = peer_raft_encode(message, body);
         remote *r = peers_member(p, message->to);
         if (r != NULL && message->type == RAFT_MSG_HEARTBEAT) {
+                if (r->protocol_minor < PEER_MINOR_LEASE) { /* its reply then grants no lease */
+                        raft_message older = *message;
+                        older.heartbeat.lease_us = 0;
+                        size = peer_raft_encode(&older, body);
+                }
                 size = r->protocol_minor < PEER_MINOR_PACE ? PEER_SHORT_HEARTBEAT_BYTES : size;
                 peers_tell_replicas(p, r); /* this node leads */
         }

@@ -26,7 +26,8 @@ static bool options_are_valid(const raft_options *o) {
                 return false;
         if (o->window_bytes == 0 || o->append_bytes == 0 || o->disk_stall_us == 0)
                 return false;
-        return o->heartbeat_us >= 4 && o->election_us >= 2 * o->heartbeat_us && o->lease_us < o->election_us;
+        return o->heartbeat_us >= 4 && o->election_us >= 2 * o->heartbeat_us &&
+               raft_promise_us(o->lease_us) <= o->election_us;
 }
 
 rq_err raft_init(void *memory, const raft_options *options, const raft_configuration *configuration,
@@ -61,9 +62,8 @@ rq_err raft_init(void *memory, const raft_options *options, const raft_configura
         if (configuration != NULL)
                 raft_history_add(r, configuration_index, configuration);
         raft_draw_election_timeout(r);
-        /* An earlier run may have answered a leader that has counted a lease from it, by a
-         * clock that is slower than ours by a tenth. */
-        uint64_t guard_us = options->lease_us + options->lease_us / 9;
+        /* An earlier run may have granted the longest lease. */
+        uint64_t guard_us = raft_promise_us(options->lease_us);
         r->guard_until_us = guard_us > 0 ? options->now_us + guard_us : 0;
         /* No leader was heard in this run: after a start of all nodes there is none to wait for. */
         r->election_deadline_us = options->now_us + guard_us + raft_random_between(r, 0, options->election_us / 2);
@@ -198,17 +198,19 @@ static void step_peer_down(raft *r, raft_id id, bool refused) {
         if (r->role == RAFT_LEADER && p != NULL)
                 raft_progress_link_lost(r, p);
         if (id != 0 && refused && id == r->promised_to)
-                r->promised_to = 0;
+                r->promised_until_us = r->granted_until_us;
         if (r->role != RAFT_FOLLOWER || id == 0 || id != r->leader)
                 return;
         if (r->asked_round != 0)
                 raft_read_fail(r); /* question or answer may be lost */
         if (!refused)
                 return;
-        /* Its process is gone, and with it its leadership: no need to wait for its
-         * silence. Not all at the same moment. */
+        /* Its process is probably gone, so don't wait for its silence. But a firewall refuses in the same way, so wait
+         * for its lease. Not all campaign at the same moment. */
         raft_follow(r, r->term, 0);
-        r->election_deadline_us = r->now_us + raft_random_between(r, r->o.heartbeat_us / 4, r->o.heartbeat_us);
+        const uint64_t pause_us = r->o.heartbeat_us / 4;
+        const uint64_t earliest_us = raft_max(r->now_us + pause_us, r->granted_until_us);
+        r->election_deadline_us = earliest_us + raft_random_between(r, 0, r->o.heartbeat_us - pause_us);
         if (r->o.witness)
                 r->election_deadline_us += r->o.election_us;
 }

@@ -44,7 +44,10 @@ typedef struct raft_options {
          * election_us) for each campaign. It is also the time of check-quorum, and how long a vote
          * is refused after hearing a leader. */
         uint64_t election_us;
-        uint64_t lease_us;           /* 0: no lease reads; else below election_us by the clocks' drift */
+        /* The longest lease that this node asks for or grants (raft_read.c). It is below election_us by the clocks'
+         * drift. 0: no lease reads. */
+        uint64_t lease_us;
+        uint64_t lease_min_us;       /* the shortest that it asks for; 0: always lease_us */
         /* A persist that takes longer costs leadership and forbids campaigns, unless this node is
          * alone. */
         uint64_t disk_stall_us;
@@ -101,8 +104,8 @@ typedef struct raft_event {
                         raft_id id;
                         raft_index index;
                         bool refused;
-                } peer; /* PEER_DOWN (refused: nobody listens there any
-                         * more: its process is gone), COMMIT_WANTED, TRANSFER,
+                } peer; /* PEER_DOWN (refused: its address rejects connections,
+                         * so its process is probably gone), COMMIT_WANTED, TRANSFER,
                          * SNAPSHOT_DONE */
                 const raft_configuration *configure;
                 struct {

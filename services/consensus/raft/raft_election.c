@@ -173,7 +173,7 @@ static bool leader_is_protected(const raft *r, raft_id from) {
                 return r->now_us < raft_quorum_contact_us(r) + r->o.election_us;
         if (r->now_us < r->guard_until_us)
                 return true;
-        return r->promised_to != 0 && r->promised_to != from && r->now_us < r->leader_contact_us + r->o.election_us;
+        return r->promised_to != 0 && r->promised_to != from && r->now_us < r->promised_until_us;
 }
 
 static void answer_vote(raft *r, const raft_message *m, bool granted) {

@@ -73,6 +73,7 @@ static void hear_leader(raft *r, const raft_message *m) {
         r->leader_contact_us = r->now_us;
         r->promised_to = m->from;
         r->promised_term = m->term;
+        r->promised_until_us = r->now_us + r->o.election_us;
         r->lateness_forgiven = false;
         r->election_deadline_us = r->now_us + r->election_timeout_us;
 }
@@ -198,6 +199,7 @@ void raft_on_heartbeat(raft *r, const raft_message *m) {
         raft_message *reply = raft_send(r, RAFT_MSG_HEARTBEAT_REPLY, m->from);
         reply->heartbeat_reply.round = m->heartbeat.round;
         reply->heartbeat_reply.index = m->term >= r->term ? acknowledgeable(r) : 0;
+        reply->heartbeat_reply.lease_us = m->term >= r->term ? raft_lease_grant(r, m->heartbeat.lease_us) : 0;
 }
 
 /* Thesis 5.3: a log that has the snapshot's last entry keeps what follows, any other

@@ -125,6 +125,10 @@ static uint64_t measured(const raft *r, const raft_peer *p, raft_measure measure
                 return p->round_sent_us;
         case RAFT_MEASURE_CONTACT:
                 return raft_max(p->contact_us, raft_max(p->since_us, r->grace_us));
+        case RAFT_MEASURE_LEASE:
+                return p->lease_until_us;
+        case RAFT_MEASURE_NEARNESS: /* a member that isn't measured yet counts as near */
+                return UINT64_MAX - p->pace.round_trip_us;
         }
         return 0;
 }

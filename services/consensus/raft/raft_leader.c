@@ -178,4 +178,6 @@ void raft_on_heartbeat_reply(raft *r, const raft_message *m) {
         /* Of a round so old that its time is forgotten, the lease gets nothing. */
         if (r->round - round < RAFT_ROUNDS_KEPT)
                 p->round_sent_us = r->round_sent_us[round % RAFT_ROUNDS_KEPT];
+        const uint64_t granted_us = raft_min(m->heartbeat_reply.lease_us, r->o.lease_us);
+        p->lease_until_us = raft_max(p->lease_until_us, p->round_sent_us + granted_us);
 }

@@ -58,10 +58,12 @@ typedef struct raft_message {
                         uint64_t round_trip_us; /* to the receiver; 0: not measured yet */
                         uint64_t interval_us;  /* until the next heartbeat, at most; 0: the usual */
                         bool no_reply;
+                        uint64_t lease_us;     /* that the leader asks for; 0: it doesn't say */
                 } heartbeat;
                 struct {
                         uint64_t round;
                         raft_index index;      /* match, as in append_reply; 0: nothing proven in this term */
+                        uint64_t lease_us;     /* granted, from when the round was sent; 0: none */
                 } heartbeat_reply;
                 struct {
                         bool weak;             /* a lease of the leader is enough */

@@ -1,8 +1,8 @@
 /* How often a leader and a member talk, and how long each waits for the other.
  *
  * The leader times one heartbeat per member at a time, and tells the member the result. The time includes every queue
- * on the way, which the kernel's estimate doesn't. It decides when a question or a probe is repeated, and when a
- * learner counts as silent. No election, lease or check-quorum depends on it.
+ * on the way, which the kernel's estimate doesn't. It decides when a question or a probe is repeated, when a
+ * learner counts as silent, and how long a lease the leader asks for. Election timeouts and check-quorum ignore it.
  *
  * A read replica gets every heartbeat, because reads with `freshness` depend on them, but is asked for a reply only
  * about once a second. With a contact interval it gets one heartbeat per interval, and one whenever it can learn a new
@@ -55,6 +55,7 @@ void raft_pace_send_heartbeat(raft *r, raft_peer *p) {
         m->heartbeat.round_trip_us = pace->round_trip_us;
         m->heartbeat.interval_us = interval_us;
         m->heartbeat.no_reply = !wants_reply;
+        m->heartbeat.lease_us = is_replica(p) ? 0 : r->lease_asked_us;
         pace->sent_us = r->now_us;
         pace->commit_told = r->commit;
         pace->match_told = raft_min(r->commit, p->match);

@@ -59,7 +59,7 @@ void raft_progress_begin(raft *r, raft_peer *p) {
         p->commit_wanted = p->commit_sent = 0;
         p->since_us = r->now_us;
         p->contact_us = 0;
-        p->round_confirmed = p->round_sent_us = 0;
+        p->round_confirmed = p->round_sent_us = p->lease_until_us = 0;
         p->oldest = p->newest = (raft_question) {0};
         p->pace = (raft_pace) {0};
         probe_from(r, p, r->trail.last + 1);

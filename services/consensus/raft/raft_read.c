@@ -5,16 +5,36 @@
  *
  * A follower's tickets are the numbers of its questions to the leader. A reply answers all questions up to its own,
  * however late it comes. A nearby follower has one question on its way. A distant one spreads several over the round
- * trip, so that a read doesn't first wait for the reply to an earlier one. */
+ * trip, so that a read doesn't first wait for the reply to an earlier one.
+ *
+ * A weak read needs no round while the leader has a lease (thesis 6.4.1). Each round asks the voters for one. A voter
+ * that grants it neither votes nor campaigns until it has ended, even if the leader seems to have crashed. The lease
+ * therefore delays a failover, and is only a few round trips long. Reads renew it before it ends. */
 #include "raft/raft_members.h"
 #include "raft/raft_state.h"
 
 enum { QUESTIONS_MAX = 8 }; /* on their way, apart from those that follow a timeout */
+enum { LEASE_ROUND_TRIPS = 4 }; /* a renewal begins after half of a lease, and may take twice as long as usual */
 
 static uint64_t confirmed_round(const raft *r) { return raft_majority(r, RAFT_MEASURE_ROUND, r->round); }
 
+static uint64_t lease_to_ask_us(const raft *r) {
+        if (r->o.lease_min_us == 0)
+                return r->o.lease_us;
+        const uint64_t round_trip_us = UINT64_MAX - raft_majority(r, RAFT_MEASURE_NEARNESS, UINT64_MAX);
+        return raft_min(raft_max(LEASE_ROUND_TRIPS * round_trip_us, r->o.lease_min_us), r->o.lease_us);
+}
+
+/* A leader of 0.7 asks for nothing, and assumes the longest lease. */
+uint64_t raft_lease_grant(raft *r, uint64_t asked_us) {
+        const uint64_t honored_us = asked_us != 0 ? raft_min(asked_us, r->o.lease_us) : r->o.lease_us;
+        r->granted_until_us = raft_max(r->granted_until_us, r->now_us + raft_promise_us(honored_us));
+        return asked_us != 0 ? honored_us : 0;
+}
+
 void raft_round_begin(raft *r, bool learners_too) {
         const raft_configuration *c = raft_configuration_in_use(r);
+        r->lease_asked_us = lease_to_ask_us(r);
         r->round++;
         r->round_sent_us[r->round % RAFT_ROUNDS_KEPT] = r->now_us;
         for (uint32_t i = 0; c != NULL && i < c->count; i++) {
@@ -29,9 +49,7 @@ void raft_round_begin(raft *r, bool learners_too) {
                 r->read_round = r->round;
 }
 
-/* Followers refuse votes for election_us after they have heard us, and lease_us is
- * shorter by what clocks may differ. Counted from when the round was sent, never
- * from when the answers came (thesis 6.4.1). */
+/* A lease counts from when its round was sent, never from when the replies came. */
 bool raft_lease_holds(const raft *r) {
         if (r->o.lease_us == 0 || r->lease_void || r->transfer_to != 0 || !raft_commit_is_current(r))
                 return false;
@@ -39,14 +57,22 @@ bool raft_lease_holds(const raft *r) {
          * restarted asks nobody for a vote, and waits for nothing. */
         if (!raft_is_voter(r))
                 return false;
-        uint64_t sent_us = raft_majority(r, RAFT_MEASURE_ROUND_SENT, r->now_us);
-        return sent_us != 0 && r->now_us < sent_us + r->o.lease_us;
+        return r->now_us < raft_majority(r, RAFT_MEASURE_LEASE, UINT64_MAX);
 }
 
 /* The end of the step begins the round, unless another one is on its way. */
 static uint64_t take_ticket(raft *r) {
         r->ticket = r->round + 1;
         return r->ticket;
+}
+
+/* Whether the lease covers a weak read. If so, it is renewed in time for the next one. */
+static bool use_lease(raft *r) {
+        if (!raft_lease_holds(r))
+                return false;
+        if (r->now_us >= r->round_sent_us[r->round % RAFT_ROUNDS_KEPT] + r->lease_asked_us / 2)
+                (void) take_ticket(r);
+        return true;
 }
 
 static void ask_leader(raft *r) {
@@ -88,7 +114,7 @@ rq_err raft_read(raft *r, bool weak) {
         if (r->storage_failed || r->leader == 0)
                 return RQ_ENOTLEADER;
         if (r->role == RAFT_LEADER) {
-                if (weak && raft_lease_holds(r))
+                if (weak && use_lease(r))
                         r->out->read_index = r->commit;
                 else
                         give_ticket(r, take_ticket(r));
@@ -165,7 +191,7 @@ void raft_on_read(raft *r, const raft_message *m) {
                 refuse(r, m->from, m->read.round);
                 return;
         }
-        if (m->read.weak && raft_lease_holds(r)) {
+        if (m->read.weak && use_lease(r)) {
                 raft_message *reply = raft_send(r, RAFT_MSG_READ_REPLY, m->from);
                 reply->read_reply.round = m->read.round;
                 reply->read_reply.index = r->commit;

@@ -60,6 +60,7 @@ typedef struct raft_peer {
         uint64_t contact_us;
         uint64_t round_confirmed;
         uint64_t round_sent_us;        /* of the confirmed one */
+        uint64_t lease_until_us;       /* as far as this member has granted it */
         raft_question oldest, newest;  /* a reply also answers the questions before it */
         raft_pace pace;
         uint64_t hopeless_until_us;    /* on a witness: its log can't complete this member's */
@@ -104,6 +105,8 @@ struct raft {
         raft_announcement announced;
         raft_id promised_to;           /* who was heard then, as leader of ... */
         raft_term promised_term;       /* ... this term, and may have a lease from it; 0: it leads no more */
+        uint64_t promised_until_us;    /* no votes for others until then */
+        uint64_t granted_until_us;     /* the part of that promise that a lease rests on, which nothing shortens */
         uint64_t resend_us;            /* (pre-)candidate: ask again */
         bool lateness_forgiven;
         bool campaign_transfer, votes_requested;
@@ -120,6 +123,7 @@ struct raft {
         raft_id transfer_to;
         bool transfer_sent;
         uint64_t transfer_deadline_us;
+        uint64_t lease_asked_us;       /* leader: in the last round */
         bool lease_void;               /* somebody may campaign in spite of us, for the rest of the term */
 
         raft_id offered_to;            /* a witness that leads: who was asked last to take over */
@@ -142,6 +146,9 @@ struct raft {
 static inline raft_index raft_min(raft_index a, raft_index b) { return a < b ? a : b; }
 static inline raft_index raft_max(raft_index a, raft_index b) { return a > b ? a : b; }
 
+/* How long a voter honors a lease. The leader's clock may be slower than its own by a tenth. */
+static inline uint64_t raft_promise_us(uint64_t lease_us) { return lease_us + lease_us / 9; }
+
 /* raft.c: ask for durability of the state and the log as they are now; send. */
 void raft_persist(raft *r);
 void raft_persist_hard(raft *r);
@@ -160,7 +167,7 @@ bool raft_is_alone(const raft *r);            /* we decide without anybody */
 /* What a majority (joint: each) has reached; own: our own value, if we count. */
 typedef enum raft_measure {
         RAFT_MEASURE_GRANTED, RAFT_MEASURE_NOT_REFUSED, RAFT_MEASURE_MATCH,
-        RAFT_MEASURE_ROUND, RAFT_MEASURE_ROUND_SENT, RAFT_MEASURE_CONTACT,
+        RAFT_MEASURE_ROUND, RAFT_MEASURE_ROUND_SENT, RAFT_MEASURE_CONTACT, RAFT_MEASURE_LEASE, RAFT_MEASURE_NEARNESS,
 } raft_measure;
 uint64_t raft_majority(const raft *r, raft_measure measure, uint64_t own);
 
@@ -239,6 +246,7 @@ uint64_t raft_pace_extra_silence_us(const raft *r); /* how much longer than a vo
 /* raft_read.c */
 void raft_round_begin(raft *r, bool learners_too);
 bool raft_lease_holds(const raft *r);
+uint64_t raft_lease_grant(raft *r, uint64_t asked_us);
 rq_err raft_read(raft *r, bool weak);
 uint64_t raft_read_deadline_us(const raft *r); /* follower: of its next question; UINT64_MAX: none is due */
 void raft_read_continue(raft *r);

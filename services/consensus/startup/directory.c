@@ -76,7 +76,7 @@ static rq_err make_driver(struct directory *d, const founding *f) {
                 .now_us = rq_clock_mono_us(),
                 .heartbeat_us = d->node->o.config.heartbeat_us,
                 .election_us = d->node->o.config.election_us,
-                .lease_us = d->node->o.config.lease_us,
+                .lease_us = d->node->o.config.lease_us, .lease_min_us = d->node->o.config.lease_min_us,
                 .disk_stall_us = d->node->o.config.disk_stall_us,
         };
         rq_random_bytes(&options.random_seed, sizeof options.random_seed);

@@ -83,7 +83,7 @@ typedef struct network {
         raft_id leaders[TERMS_MAX];     /* by term */
         raft_term committed[LOG_MAX];
         raft_index committed_last;
-        uint64_t lease_us, window_messages, run_of, read_seed;
+        uint64_t lease_us, lease_min_us, window_messages, run_of, read_seed;
         bool follower_may_learn_commit;
         char trace[16384];
         size_t trace_size;
@@ -145,7 +145,7 @@ static raft_options options_of(network *w, raft_id id) {
                 .read_round_first = (++w->read_seed) << 20,
                 .heartbeat_us = HEARTBEAT,
                 .election_us = ELECTION,
-                .lease_us = w->lease_us,
+                .lease_us = w->lease_us, .lease_min_us = w->lease_min_us,
                 .disk_stall_us = STALL,
                 .window_messages = w->window_messages != 0 ? (uint32_t) w->window_messages : 4,
                 .window_bytes = 1000,

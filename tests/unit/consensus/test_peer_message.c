@@ -362,6 +362,16 @@ static void test_a_heartbeat_has_a_long_form(void **state) {
         assert_int_equal(peer_raft_decode(type, rq_bytes_of(body, peer_raft_encode(&m, body)), &got), RQ_OK);
         assert_true(got.heartbeat.announced == 50 && got.heartbeat.round_trip_us == 600000);
         assert_true(got.heartbeat.interval_us == 15000000 && got.heartbeat.no_reply);
+        assert_int_equal(peer_raft_encode(&m, body), PEER_PACED_HEARTBEAT_BYTES);
+
+        m.heartbeat.lease_us = 20000;
+        assert_int_equal(peer_raft_decode(type, rq_bytes_of(body, peer_raft_encode(&m, body)), &got), RQ_OK);
+        assert_true(got.heartbeat.lease_us == 20000 && got.heartbeat.announced == 50);
+        raft_message reply = { .type = RAFT_MSG_HEARTBEAT_REPLY, .heartbeat_reply = { .round = 3, .lease_us = 20000 } };
+        uint8_t granted[PEER_RAFT_BYTES_MAX];
+        const rq_bytes encoded = rq_bytes_of(granted, peer_raft_encode(&reply, granted));
+        assert_int_equal(peer_raft_decode(peer_raft_type(reply.type), encoded, &got), RQ_OK);
+        assert_true(got.heartbeat_reply.lease_us == 20000 && got.heartbeat_reply.round == 3);
 
         assert_int_equal(peer_raft_decode(type, rq_bytes_of(body, PEER_SHORT_HEARTBEAT_BYTES), &got), RQ_OK);
         m = sample(8);
@@ -496,6 +506,8 @@ static void test_limits(void **state) {
         (void) state;
         assert_true(peer_type_limits(peer_raft_type(RAFT_MSG_APPEND), &body, &payload));
         assert_true(body == 56 && payload == PEER_PAYLOAD_BYTES_MAX);
+        assert_true(peer_type_limits(peer_raft_type(RAFT_MSG_HEARTBEAT), &body, &payload) && body == 64);
+        assert_true(peer_type_limits(peer_raft_type(RAFT_MSG_HEARTBEAT_REPLY), &body, &payload) && body == 48);
         assert_true(peer_type_limits(peer_raft_type(RAFT_MSG_VOTE), &body, &payload));
         assert_int_equal(payload, 0);
         assert_true(peer_type_limits(PEER_FORWARD, &body, &payload));

@@ -201,12 +201,104 @@ static void test_a_lease_counts_from_the_sending(void **state) {
         deliver_all(w);
         assert_int_equal(read_at(w, 1, true), RQ_OK);
         assert_int_equal(node_of(w, 1)->read_round, 0);
+        w->wire_count = 0; /* the renewal that this read began is lost */
         w->now_us += 10;
         (void) deliver_letter(w, &to_3); /* the same round: nothing new */
         deliver_all(w);
         assert_int_equal(read_at(w, 1, true), RQ_OK);
         assert_int_not_equal(node_of(w, 1)->read_round, 0);
         network_free(w);
+}
+
+static network *three_with_short_lease(void) {
+        network *w = three_with_lease(ELECTION / 2);
+        w->lease_min_us = HEARTBEAT / 5;
+        for (raft_id id = 1; id <= 3; id++) {
+                crash(w, id);
+                start(w, id);
+        }
+        elect(w, 1);
+        return w;
+}
+
+static bool reads_by_lease(network *w) {
+        assert_int_equal(read_at(w, 1, true), RQ_OK);
+        return node_of(w, 1)->read_round == 0;
+}
+
+/* A firewall that rejects the leader's connections looks like its crash. */
+static void test_a_refused_connection_ends_no_lease(void **state) {
+        (void) state;
+        for (int is_short = 0; is_short < 2; is_short++) {
+                network *w = is_short ? three_with_short_lease() : three_with_lease(ELECTION / 2);
+                assert_true(reads_by_lease(w));
+                isolate(w, 1, true);
+                peer_down(w, 2, 1, true);
+                peer_down(w, 3, 1, true);
+                const uint64_t refused_us = w->now_us;
+                while (leader_of(w) == 1 || leader_of(w) == 0)
+                        elapse(w, HEARTBEAT / 20);
+                assert_int_equal(raft_role_of(node_of(w, 1)->raft), RAFT_LEADER);
+                assert_false(reads_by_lease(w));
+                assert_true(!is_short || w->now_us - refused_us <= HEARTBEAT);
+                network_free(w);
+        }
+}
+
+/* Only one follower is refused, and the other one has not heard the last heartbeats. */
+static void test_a_refused_follower_grants_no_vote_during_the_lease(void **state) {
+        (void) state;
+        network *w = three_with_lease(ELECTION / 2);
+        const raft_message vote = { .type = RAFT_MSG_VOTE, .from = 3, .to = 2, .term = 9,
+                                    .vote = { .campaign_term = 9, .last_index = 50, .last_term = 2 } };
+        peer_down(w, 2, 1, true);
+        w->now_us += ELECTION / 2;
+        hand_over(w, vote);
+        assert_false(last_is_a_granted_vote(w));
+        w->now_us += ELECTION / 18;
+        hand_over(w, vote);
+        assert_true(last_is_a_granted_vote(w));
+        network_free(w);
+}
+
+static void test_steady_reads_renew_a_short_lease(void **state) {
+        (void) state;
+        network *w = three_with_short_lease();
+        uint32_t heartbeats = 0;
+        for (int i = 0; i < 100; i++) {
+                w->now_us += w->lease_min_us / 10;
+                assert_true(reads_by_lease(w));
+                heartbeats += w->wire_count;
+                settle(w);
+        }
+        assert_int_equal(heartbeats, 2 * 20);
+        w->now_us += w->lease_min_us;
+        assert_false(reads_by_lease(w));
+        settle(w);
+        assert_true(is_ready(w, 1) && reads_by_lease(w));
+        network_free(w);
+}
+
+/* A voter of 0.7 grants nothing, and one with shorter timeouts grants less than it is asked for. */
+static void test_a_lease_lasts_as_long_as_it_was_granted(void **state) {
+        (void) state;
+        for (uint64_t granted_us = 0; granted_us <= 10; granted_us += 10) {
+                network *w = three_with_lease(ELECTION / 2);
+                w->now_us += ELECTION / 2;
+                assert_false(reads_by_lease(w));
+                const letter heartbeat = take_letter(w, 0);
+                w->wire_count = 0;
+                (void) deliver_letter(w, &heartbeat);
+                letter reply = take_letter(w, 0);
+                assert_int_equal(reply.message.heartbeat_reply.lease_us, ELECTION / 2);
+                reply.message.heartbeat_reply.lease_us = granted_us;
+                (void) deliver_letter(w, &reply);
+                assert_true(is_ready(w, 1));
+                assert_int_equal(reads_by_lease(w), granted_us > 0);
+                w->now_us += granted_us;
+                assert_false(reads_by_lease(w));
+                network_free(w);
+        }
 }
 
 /* Found by the simulator: a leader that is about to be removed is confirmed by the one voter that is left, which
@@ -360,6 +452,10 @@ int main(void) {
                 cmocka_unit_test(test_a_round_of_an_earlier_run_confirms_nothing),
                 cmocka_unit_test(test_a_later_term_ends_no_lease),
                 cmocka_unit_test(test_a_lease_counts_from_the_sending),
+                cmocka_unit_test(test_a_refused_connection_ends_no_lease),
+                cmocka_unit_test(test_a_refused_follower_grants_no_vote_during_the_lease),
+                cmocka_unit_test(test_steady_reads_renew_a_short_lease),
+                cmocka_unit_test(test_a_lease_lasts_as_long_as_it_was_granted),
                 cmocka_unit_test(test_no_lease_during_a_transfer),
                 cmocka_unit_test(test_a_follower_asks),
                 cmocka_unit_test(test_no_question_stays_without_an_answer),
