@@ -21,7 +21,7 @@
 #include "terminal/terminal.h"
 #include "words.h"
 
-enum { EXIT_OPTIONS = 2, EXIT_CANCELLED = 130 };
+enum { EXIT_CANCELLED = 130 };
 
 static void on_cancel(int number) {
         (void) number;
@@ -152,12 +152,8 @@ static bool set_locale(void) {
 static void run_in_one(session *s, const options *o) {
         s->stop = o->branch != NULL ? !moment_enter_branch(s, o->branch, o->as_of)
                                     : o->as_of != NULL && (!moment_enter(s, o->as_of) || !moment_settle(s));
-        for (size_t i = 0; i < o->input_count && !s->stop; i++) {
-                const bool bail = s->bail;
-                s->bail |= o->inputs[i].bails;
+        for (size_t i = 0; i < o->input_count && !s->stop; i++)
                 (o->inputs[i].is_file ? run_file : run_text)(s, o->inputs[i].text);
-                s->bail = bail;
-        }
         if (!o->goes_on || s->stop) {
                 /* that was all */
         } else if (!o->batch && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO)) {
@@ -180,6 +176,7 @@ static void run_in_many(session *s, const options *o) {
         const char *problem = is_file ? text_file_read(source, &text) : NULL;
         const rq_bytes sql = is_file ? rq_buf_bytes(&text) : rq_bytes_text(source);
         size_t comment;
+        s->bail = s->bail_is_chosen; /* the databases don't depend on each other */
         if (problem != NULL)
                 session_error(s, "%s: %s", source, problem);
         else if (sql_scan_find_cr_comment(sql, &comment))
@@ -194,7 +191,8 @@ int main(int argc, char **argv) {
         if (strcmp(program_invocation_short_name, "rqlite") == 0)
                 return as_rqlite_main(argc, argv);
         const bool utf8 = set_locale();
-        s = (session) { .http = { .scheme = "http", .prefix = "" }, .out = stdout, .null_text = "NULL", .table = "t" };
+        s = (session) { .http = { .scheme = "http", .prefix = "" }, .out = stdout, .null_text = "NULL", .table = "t",
+                        .bail = true };
         s.style = (row_style) { .form = utf8 && isatty(STDOUT_FILENO) ? ROWS_BOX : ROWS_TABLE,
                                .null_text = s.null_text,
                                .table = s.table };

@@ -47,11 +47,8 @@ static rq_err take_word(const session *s, options *o, const char *word) {
         while (statements[i] != NULL && strcasecmp(word, statements[i]) != 0)
                 i++;
         if (s->http.hosts[0] != NULL || statements[i] != NULL || strchr(".\\", word[0]) != NULL ||
-            strpbrk(word, " \t\r\n;(") != NULL) {
-                const rq_err r = add_input(o, word, false);
-                o->inputs[o->input_count - 1].bails = r >= 0;
-                return r;
-        }
+            strpbrk(word, " \t\r\n;(") != NULL)
+                return add_input(o, word, false);
         if (access(word, F_OK) == 0)
                 session_usage_error(s, "cannot open %s: rqsql connects to a node, by its URL (http://HOST:PORT) or "
                                        "--host. To run a SQL file, use --file. To replace the database with a SQLite "
@@ -71,7 +68,7 @@ static rq_err take(void *arg, int flag) {
         switch ((shell_option) flag) {
         case OPTION_VERSION: o->version = true; return RQ_OK;
         case OPTION_HELP: o->help = true; return RQ_OK;
-        case OPTION_BAIL: s->bail = true; return RQ_OK;
+        case OPTION_BAIL: s->bail_is_chosen = true; return RQ_OK;
         case OPTION_AS_OF: o->as_of = optarg; return RQ_OK;
         case OPTION_BRANCH: o->branch = optarg; return RQ_OK;
         case OPTION_DATABASES: return fleet_take_patterns(s, optarg, &o->fleet);

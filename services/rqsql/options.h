@@ -6,11 +6,12 @@
 #include "client/session/session.h"
 
 enum { OPTION_INPUTS_MAX = 100 };
+enum { EXIT_OPTIONS = 2 }; /* the exit status after invalid options */
 
 typedef struct options {
         bool help, version;
-        struct { const char *text; bool is_file, bails; /* an error ends the program, as in sqlite3 */
-        } inputs[OPTION_INPUTS_MAX]; /* of --execute, --file and --cmd, and SQL without a flag, in their order */
+        /* Of --execute, --file and --cmd, and SQL without a flag, in their order. */
+        struct { const char *text; bool is_file; } inputs[OPTION_INPUTS_MAX];
         size_t input_count;
         bool goes_on;           /* there is only --cmd: what people type, or standard input, follows */
         const char *as_of, *branch; /* or NULL */

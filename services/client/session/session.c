@@ -92,6 +92,8 @@ void session_advise(const session *s, FILE *to, const char *text) {
                 text_put_shown(to, rq_bytes_text(advice), true);
 }
 
+static bool is_typed(const session *s) { return s->interactive && s->source == NULL; }
+
 void session_error_with_code(session *s, error_code code, const char *format, ...) {
         RQ_CLEANUP(rq_freep) char *plain = NULL;
         const bool colour = takes_colour(STDERR_FILENO);
@@ -101,6 +103,7 @@ void session_error_with_code(session *s, error_code code, const char *format, ..
                 plain = NULL;
         va_end(args);
         RQ_CLEANUP(rq_freep) char *text = plain != NULL ? with_database(s, plain) : NULL;
+        s->failed = true;
         if (s->as_rqlite) {
                 (void) printf("%sERR!%s %s\n", s->style.colour ? "\033[31m" : "", s->style.colour ? "\033[0m" : "",
                               text != NULL ? text : "");
@@ -115,14 +118,12 @@ void session_error_with_code(session *s, error_code code, const char *format, ..
                 put_json_error(text, code);
         else
                 put_error(colour ? "\033[31mError:\033[0m" : "Error:", text);
-        s->failed = true;
-        s->abandon = s->abandon || s->bail;
+        s->abandon = s->abandon || (s->bail && (s->bail_is_chosen || !is_typed(s)));
         s->stop = s->stop || (s->bail && !s->interactive);
 }
 
 void session_stop_script(session *s) {
-        const bool typed = s->interactive && s->source == NULL;
-        if (s->as_rqlite || s->has_no_script || typed || s->abandon || s->stop)
+        if (s->as_rqlite || s->has_no_script || is_typed(s) || s->abandon || s->stop)
                 return;
         session_error(s, "stopped here: sqlite3 would have done it, and what follows may rely on that");
         s->abandon = true;

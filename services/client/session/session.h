@@ -16,6 +16,7 @@ enum { WIDTHS_MAX = 64 };
 typedef struct statement_list {
         rq_buf json;                    /* with commas between them */
         size_t *lines, count;           /* where each begins */
+        size_t *ends;                   /* where each ends in json */
 } statement_list;
 
 /* row_group.h */
@@ -55,7 +56,9 @@ typedef struct session {
         bool once;                      /* .once: out is for the next result only */
         const char *level;              /* how current reads are, or NULL: the node's default */
         const char *timeout;            /* of --http-timeout, as it was written, or NULL */
-        bool timer, changes, bail, force_writes;
+        bool timer, changes, force_writes;
+        bool bail;                      /* an error ends a script */
+        bool bail_is_chosen;            /* by --bail or .bail: then it also ends a typed line */
         bool echo;                      /* show what is run, before it runs */
         int widths[WIDTHS_MAX];         /* of .width */
         int exit_code;                  /* of .exit, or 0 */
@@ -63,8 +66,8 @@ typedef struct session {
         bool explain;                   /* .eqp: show the plan of each statement, too */
         bool interactive;               /* people type, and see a prompt */
         bool failed;                    /* a statement or command has failed: the exit status tells */
-        bool stop;                      /* .quit, or an error with --bail */
-        bool abandon;                   /* Ctrl-C, or an error with --bail: the rest of the file or line isn't run */
+        bool stop;                      /* .quit, or an error that ends the script */
+        bool abandon;                   /* Ctrl-C, or such an error: the rest of the file or line isn't run */
         const char *source;             /* name of the file that is read, for messages; NULL: what is typed */
         FILE *reading;                  /* that file, from which \copy takes its rows; NULL: people type */
         size_t rows_read;               /* so many lines of it were rows */
@@ -76,6 +79,7 @@ typedef struct session {
         size_t at_host;                 /* which node that was, of http.hosts */
         bool has_sessions;              /* a node has answered with such notes, */
         bool has_no_sessions;           /* or has refused them, since a member is old */
+        bool has_no_atomic;             /* a node has refused the parameter atomic */
         bool has_written;               /* a statement that may write has been run */
         bool is_past;                   /* it reads a past state (moments.h) */
         bool is_branch;                 /* it works on a branch, where a transaction is one request */
@@ -109,7 +113,7 @@ rq_err session_put_advice(const session *s, rq_bytes text, rq_buf *out);
 void session_usage_error(const session *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* To be called when a statement wasn't done that sqlite3 would have done. The rest of a file or a pipe isn't run
- * then: it may drop a table whose rows should have been copied before. */
+ * then, even after .bail off: it may drop a table whose rows should have been copied before. */
 void session_stop_script(session *s);
 
 /* Says why a request has no result: no answer, or another status than 200. */

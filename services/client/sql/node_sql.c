@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/assert.h"
 #include "base/cleanup.h"
 #include "base/json_text.h"
 #include "base/utf8.h"
@@ -49,16 +50,29 @@ rq_err statement_list_add(statement_list *list, const session *s, rq_bytes sql) 
                 if (lines == NULL)
                         return RQ_ENOMEM;
                 list->lines = lines;
+                size_t *ends = realloc(list->ends, (list->count + 1024) * sizeof *ends);
+                if (ends == NULL)
+                        return RQ_ENOMEM;
+                list->ends = ends;
         }
         const rq_err r = node_sql_add(&list->json, s, sql);
-        if (r >= 0)
-                list->lines[list->count++] = s->line;
-        return r;
+        if (r < 0)
+                return r;
+        list->ends[list->count] = list->json.size;
+        list->lines[list->count++] = s->line;
+        return RQ_OK;
+}
+
+rq_bytes statement_list_part(const statement_list *list, size_t first, size_t count) {
+        rq_assert(count > 0 && first + count <= list->count);
+        const size_t start = first > 0 ? list->ends[first - 1] + 1 : 0;
+        return rq_bytes_of(list->json.data + start, list->ends[first + count - 1] - start);
 }
 
 void statement_list_done(statement_list *list) {
         rq_buf_done(&list->json);
         free(list->lines);
+        free(list->ends);
         *list = (statement_list) {0};
 }
 
@@ -364,9 +378,19 @@ static bool lacks_sessions(session *s, const http_answer *answer) {
         return true;
 }
 
+/* A named database of 0.7 refuses atomic=false, which is its default anyway. */
+static bool lacks_atomic(session *s, const http_answer *answer) {
+        if (s->has_no_atomic || answer->status != 400 || answer->body.size == 0)
+                return false;
+        s->has_no_atomic = memmem(answer->body.data, answer->body.size, "'atomic'", strlen("'atomic'")) != NULL;
+        return s->has_no_atomic;
+}
+
+/* rqlite and rq 0.7 would take transaction=false as true. */
 static rq_err put_path(rq_buf *path, const session *s, const node_sql *sql) {
-        const rq_err r = rq_buf_printf(path, "%s?timings&typed&blob_array%s", sql->path,
-                                       sql->transaction ? "&transaction" : "");
+        const bool says_independent = sql->line_count > 1 && !s->has_no_atomic;
+        const char *mode = sql->transaction ? "&transaction" : says_independent ? "&atomic=false" : "";
+        const rq_err r = rq_buf_printf(path, "%s?timings&typed&blob_array%s", sql->path, mode);
         return r < 0 || s->as_rqlite || s->has_no_sessions ? r : rq_buf_printf(path, "&session=%s", s->at_node);
 }
 
@@ -383,7 +407,7 @@ static long end_showing(showing *v, const http_answer *answer, bool answered, do
         const node_sql *sql = v->sql;
         end_rows(v, false); /* if their end hasn't come */
         s->line = v->line;
-        if (!answered && lacks_sessions(s, answer)) {
+        if (!answered && (lacks_sessions(s, answer) || lacks_atomic(s, answer))) {
                 result_stream_done(&v->stream);
                 return node_sql_run(s, sql);
         }
@@ -538,9 +562,15 @@ bool node_sql_wait(node_sql_ahead *a) {
         return true;
 }
 
+/* Whether the error may be about the result of a transaction that was committed. */
+static bool may_follow_commit(const error_members *error) {
+        const error_effect effect = error_code_effect(error_code_parse(error->code));
+        return error->failed && (effect == EFFECT_UNKNOWN || effect == EFFECT_APPLIED);
+}
+
 bool node_sql_drop_if_undone(node_sql_ahead *a) {
         wait_for_answer(a);
-        if (!has_error(a))
+        if (!has_error(a) || may_follow_commit(&a->outline.statement) || may_follow_commit(&a->outline.request))
                 return false;
         free_ahead(a);
         return true;

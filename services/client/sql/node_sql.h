@@ -11,6 +11,7 @@ rq_err node_sql_add(rq_buf *statements, const session *s, rq_bytes sql);
 
 /* The same, at the line of the session. Errors: RQ_ENOMEM. */
 rq_err statement_list_add(statement_list *list, const session *s, rq_bytes sql);
+rq_bytes statement_list_part(const statement_list *list, size_t first, size_t count); /* count > 0 */
 void statement_list_done(statement_list *list);
 
 /* Gives up a transaction whose end the node hasn't answered. The session goes on without it. */
@@ -22,7 +23,7 @@ rq_err node_sql_quote(rq_buf *sql, rq_bytes text);
 typedef struct node_sql {
         const char *path;       /* "db/request" */
         rq_bytes statements;    /* of node_sql_add(), perhaps none */
-        bool transaction;       /* all of them take effect, or none */
+        bool transaction;       /* all of them take effect, or none. Otherwise each stands for itself */
         bool may_write;         /* without an answer, nobody knows whether they did */
         bool tunes;             /* it is a pragma about files: a script goes on without it */
         bool again;             /* it is sent again, so nothing is said if the node can't answer yet */
@@ -52,7 +53,7 @@ node_sql_ahead *node_sql_start(session *s, const node_sql *sql);
 /* Waits for the answer. true: no statement has failed, and the next request may be sent before this one is shown. */
 bool node_sql_wait(node_sql_ahead *ahead);
 
-/* For a request that is a transaction: waits, and frees it without a word if a statement has failed. The session is
+/* For a request that is a transaction: waits, and frees it without a word if it was rolled back. The session is
  * then as before it. false: it is still to be ended. */
 bool node_sql_drop_if_undone(node_sql_ahead *ahead);
 

@@ -16,6 +16,7 @@
 #include "client/options/connection.h"
 #include "client/show/text.h"
 #include "interpreter/commands.h"
+#include "options.h"
 #include "terminal/terminal.h"
 
 static const char unknown_file[] = "please specify %s";
@@ -76,6 +77,7 @@ static void show(shell *sh, const http_answer *answer, const json_value *root, b
         }
         const json_value *result = results->first;
         error = json_member(result, "error");
+        s->failed |= error != NULL;
         if (error != NULL && checked)
                 session_error(s, "%.*s", (int) error->text.size, (const char *) error->text.data);
         else if (error != NULL)
@@ -487,6 +489,7 @@ static void talk(shell *sh) {
                 http_cancelled = 0;
                 (void) fflush(sh->s.out);
         }
+        sh->s.failed &= t == NULL; /* people have seen what failed */
         (void) terminal_close(t);
         (void) puts("bye~");
 }
@@ -519,12 +522,14 @@ int as_rqlite_main(int argc, char **argv) {
         *s = (session) { .http = { .scheme = "http", .prefix = "" }, .level = "weak", .as_rqlite = true };
         (void) snprintf(sh.output_name, sizeof sh.output_name, "stdout");
         if (connection_options(argc, argv, s, flags, false, take, argv) < 0)
-                return EXIT_SUCCESS; /* as there, whatever happens: scripts rely on it */
+                return EXIT_OPTIONS;
         session_write_to(s, NULL);
         (void) sigaction(SIGINT, &(struct sigaction) { .sa_handler = on_cancel }, NULL);
-        if (http_open(&s->http) == RQ_OK && greet(&sh))
+        const bool is_connected = http_open(&s->http) == RQ_OK && greet(&sh);
+        if (is_connected)
                 talk(&sh);
         session_write_to(s, NULL);
+        const bool has_failed = !is_connected || s->failed;
         session_done(s);
-        return EXIT_SUCCESS;
+        return has_failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -1,5 +1,5 @@
-/* The same program under the name rqlite: prompts, output and exit status are exactly those of rqlite's shell, so that
- * scripts that read them go on. Each line is a request, and the semicolon is optional. */
+/* The same program under the name rqlite: prompts and output are exactly those of rqlite's shell, so that scripts can
+ * read them. Each line is a request, and the semicolon is optional. Unlike there, the exit status reports errors. */
 #ifndef RQ_RQSQL_AS_RQLITE_AS_RQLITE_H
 #define RQ_RQSQL_AS_RQLITE_AS_RQLITE_H
 

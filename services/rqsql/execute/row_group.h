@@ -1,8 +1,9 @@
-/* INSERT statements of a script travel together: one request for many of them, though each still stands for itself. One
- * request for each would take most of its time on the way.
+/* INSERT statements of a script travel together: one request for many of them, with the outcome of running them
+ * in turn. One request for each would take most of its time on the way.
  *
- * A large group is tried as one transaction, which spares the node a savepoint for each statement. If one of them
- * fails, nothing was done, and the group is sent again without a transaction (docs/internals/tools.md#rqsql). */
+ * A group is tried as one transaction. If a statement fails, nothing was done, and the group is sent again in ever
+ * smaller parts until that statement is reached. After .bail off, it is sent again as independent statements instead
+ * (docs/internals/tools.md#rqsql). */
 #ifndef RQ_RQSQL_EXECUTE_ROW_GROUP_H
 #define RQ_RQSQL_EXECUTE_ROW_GROUP_H
 

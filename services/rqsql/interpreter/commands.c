@@ -64,6 +64,7 @@ static bool *switch_of(session *s, const char *name) {
 static const char *switch_text(session *s, const char *name) { return *switch_of(s, name) ? "on" : "off"; }
 
 static void run_switch(session *s, int count, char **words) {
+        s->bail_is_chosen |= count > 1 && switch_of(s, words[0]) == &s->bail;
         if (count == 1)
                 (void) fprintf(s->out, "%s\n", switch_text(s, words[0]));
         else if (strcasecmp(words[1], "on") == 0 || strcasecmp(words[1], "off") == 0)
@@ -165,7 +166,7 @@ static void run_show(session *s, int count, char **words) {
 
 const command commands[] = {
         { "backup", "FILE", "copy the database into a SQLite file", command_backup, 1, "FILE" },
-        { "bail", "[on|off]", "stop a script at its first error", run_switch, 0, switches },
+        { "bail", "[on|off]", "stop a script at its first error (default: on)", run_switch, 0, switches },
         { "blobarray", "[on|off]", "show BLOBs in JSON as arrays of numbers", run_switch, 0, switches },
         { "boot", "FILE", "load a SQLite file into a single-node cluster", command_boot, 1, "FILE" },
         { "cd", "DIR", "change the working directory", run_cd, 1, "FILE" },

@@ -79,8 +79,8 @@ static rq_err take_words(session *s, import *m, int count, char **words) {
         return r;
 }
 
-/* The names go by the first line in a new table. In one that is there, each line is a row; but not one that has its
- * names. */
+/* For a new table, the node detects the header, or asks. In an existing one, each line is a row, except one that has
+ * the names of its columns. */
 static const char *find_header(session *s, const import *m) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
@@ -89,10 +89,8 @@ static const char *find_header(session *s, const import *m) {
             node_sql_quote(&sql, rq_bytes_text(m->table)) < 0 || rq_buf_append_text(&sql, ")") < 0)
                 return "";
         const json_value *result = node_sql_read(s, rq_buf_bytes(&sql), true, &answer, &tree);
-        if (result == NULL)
-                return ""; /* the node finds out */
-        if (rows_count(result) == 0)
-                return "&header=yes";
+        if (result == NULL || rows_count(result) == 0)
+                return "";
         if (m->skip > 0)
                 return "&header=no";
         switch (first_line_look(m->file, json_member(result, "values"))) {

@@ -191,7 +191,7 @@ void input_read(session *s, FILE *file, const char *source) {
                 if (may_load(s, &in) && dump_script_begins(&lines)) {
                         row_group_send(s);
                         s->line = ++in.line;
-                        in.line += dump_script_load(s, &lines);
+                        in.line += goes_on(s) ? dump_script_load(s, &lines) : 0;
                         continue;
                 }
                 input_take(&in, s, rq_bytes_of(lines.line, (size_t) size));

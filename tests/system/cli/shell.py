@@ -26,6 +26,7 @@ from http_api.http_tls import Bench
 from rqnode import Node, Tally, exit_on_sigterm, free_port
 
 USERS = [{"username": "ann", "password": "a:secret", "perms": ["all"]}, {"username": "bob", "password": "reads", "perms": ["query"]}]
+GO_ON = ("--cmd", ".bail off")
 UP, CTRL_C, CTRL_D = "\x1b[A", "\x03", "\x04"
 
 
@@ -119,21 +120,23 @@ def scripts(t, s):
     code, out, err = s.run("CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT,\n  b BLOB);\nINSERT INTO t(name) VALUES('a;b'), ('日本'), (NULL); -- ;\nSELECT id, name\nFROM t;")
     t.check((code, err) == (0, "") and out == "3 rows affected\n+----+------+\n| id | name |\n+----+------+\n|  1 | a;b  |\n|  2 | 日本 |\n|  3 | NULL |\n+----+------+\n",
             "statements over several lines: %d %r %r" % (code, out, err))
-    code, out, err = s.run("SELECT 1;\nSELECT nope;\nSELECT 2;\n", "--mode", "csv")
+    code, out, err = s.run("SELECT 1;\nSELECT nope;\nSELECT 2;\n", "--mode", "csv", *GO_ON)
     t.check(code == 1 and out == "1\n1\n2\n2\n" and err == "stdin:2: Error: no such column: nope\n  SELECT nope;\n         ^--- here\n", "an error has its line, and the rest runs: %d %r %r" % (code, out, err))
-    code, out, err = s.run("SELECT 1;\nSELECT nope;\nSELECT 2;\n", "--mode", "csv", "--bail")
-    t.check(code == 1 and out == "1\n1\n" and "nope" in err, "--bail: %d %r %r" % (code, out, err))
+    code, out, err = s.run("SELECT 1;\nSELECT nope;\nSELECT 2;\n", "--mode", "csv")
+    t.check(code == 1 and out == "1\n1\n" and "nope" in err, "a script stops at its first error: %d %r %r" % (code, out, err))
+    code, out, err = s.run("SELECT CAST(x'61ff' AS TEXT) AS v;\n.mode json\nSELECT CAST(x'61ff' AS TEXT) AS v;\n", "-m", "insert")
+    t.check(code == 0 and "CAST(x'61FF' AS TEXT)" in out and '"\\u0059f8="' in out, "text that isn't UTF-8: %d %r %r" % (code, out, err))
     code, out, err = s.run("CREATE TEMP TABLE kept AS SELECT * FROM t;\nDELETE FROM t;\nINSERT INTO t SELECT * FROM kept;\nDROP TABLE kept;\n")
     t.check((code, err) == (0, ""), "a copy in a temporary table: %d %r" % (code, err))
     refused = "VACUUM INTO 'other.db';\nDELETE FROM t;\n", "ATTACH 'other.db' AS other;\nDELETE FROM t;\n"
     for text in refused:
-        code, out, err = s.run(text)
+        code, out, err = s.run(text, *GO_ON)
         t.check(code == 1 and "stdin:1: Error: stopped here" in err, "what sqlite3 would have done ends a script: %d %r" % (code, err))
-    code, out, err = s.run("PRAGMA journal_mode=OFF;\nSELECT count(*) FROM t;\n", "-m", "csv")
+    code, out, err = s.run("PRAGMA journal_mode=OFF;\nSELECT count(*) FROM t;\n", "-m", "csv", *GO_ON)
     t.check(code == 1 and out == "count(*)\n3\n", "a pragma that only tunes doesn't, and nothing was deleted: %d %r %r" % (code, out, err))
     code, out, err = s.run("", "-m", "ndjson", "-e", "SELECT 9223372036854775807 AS big, x'00ff' AS b; SELECT 1.5 AS r", "-e", "SELECT 'x' AS t")
     t.check(code == 0 and [json.loads(line) for line in out.splitlines()] == [{"big": 9223372036854775807, "b": "AP8="}, {"r": 1.5}, {"t": "x"}], "--execute: %d %r %r" % (code, out, err))
-    code, out, err = s.run(b"\xef\xbb\xbfSELECT 1 AS a;\r\nSELECT 'na\xefve';\r\n.mode line\r\nSELECT 2 AS b;\r\n", "-m", "csv")
+    code, out, err = s.run(b"\xef\xbb\xbfSELECT 1 AS a;\r\nSELECT 'na\xefve';\r\n.mode line\r\nSELECT 2 AS b;\r\n", "-m", "csv", *GO_ON)
     t.check(code == 1 and out == "a\n1\nb = 2\n" and "isn't UTF-8" in err and "stdin:2" in err, "a BOM, Windows' line ends, another encoding: %d %r %r" % (code, out, err))
     code, out, err = s.run(b"\xef\xbb\xbfBEGIN;\nSELECT 1 AS a;\nCOMMIT;\n\xef\xbb\xbfBEGIN;\nSELECT '\xef\xbb\xbf' AS b;\nCOMMIT;\n", "-m", "csv")
     t.check((code, out, err) == (0, "a\n1\nb\n\ufeff\n", ""), "two files with a BOM, joined by cat: %d %r %r" % (code, out, err))
@@ -149,7 +152,7 @@ def scripts(t, s):
     t.check(code == 1 and "unrecognized token" in err, "the last statement may lack its semicolon, not its quote: %d %r" % (code, err))
     code, out, err = s.run(".mode csv\n.headers off\nSELECT 1 AS a;\n.print --  'a  b' c\n.mode table\nSELECT 1 AS a;\n.headers\n.headers on\nSELECT 1 AS a;\n")
     t.check(out == "1\n-- a  b c\n+---+\n| 1 |\n+---+\noff\n+---+\n| a |\n+---+\n| 1 |\n+---+\n" and err == "", "without names of columns: %r %r" % (out, err))
-    code, out, err = s.run(".nonsense\n.mode nonsense\n.read\n.read /nowhere\n.timer maybe\n")
+    code, out, err = s.run(".nonsense\n.mode nonsense\n.read\n.read /nowhere\n.timer maybe\n", *GO_ON)
     t.check(code == 1 and len(err.splitlines()) == 5 and out == "", "commands with mistakes: %r" % err)
     done = subprocess.run("%s -m csv -e 'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x+1 FROM c LIMIT 99999) SELECT x FROM c' | head -n 1" %
                           shlex.join(s.command()), shell=True, env=s.environment(), capture_output=True, check=False)
@@ -160,7 +163,7 @@ def scripts(t, s):
 
 
 def transactions(t, s):
-    code, out, err = s.run("CREATE TABLE tx(a UNIQUE);\nBEGIN;\nINSERT INTO tx VALUES(1);\nINSERT INTO tx VALUES(1);\nINSERT INTO tx VALUES(3);\nCOMMIT;\nSELECT count(*) AS n FROM tx;", "-m", "csv")
+    code, out, err = s.run("CREATE TABLE tx(a UNIQUE);\nBEGIN;\nINSERT INTO tx VALUES(1);\nINSERT INTO tx VALUES(1);\nINSERT INTO tx VALUES(3);\nCOMMIT;\nSELECT count(*) AS n FROM tx;", "-m", "csv", *GO_ON)
     t.check(code == 1 and out == "n\n0\n" and "stdin:4: Error: UNIQUE" in err and "nothing of the transaction was done" in err, "all or nothing: %d %r %r" % (code, out, err))
     code, out, err = s.run("BEGIN;\nINSERT INTO tx VALUES(1);\nROLLBACK;\nBEGIN;\nINSERT INTO tx VALUES(2);\nEND;\nSELECT a FROM tx;", "-m", "csv")
     t.check(code == 0 and out == "a\n2\n" and "were not run" in err, "ROLLBACK and END: %d %r %r" % (code, out, err))
@@ -206,16 +209,16 @@ def around_transactions(t, s):
     """What isn't part of a transaction says so, and what holds others back does."""
     with open(os.path.join(s.folder, "tx.csv"), "w", encoding="utf-8") as f:
         f.write("a\n77\n")
-    code, out, err = s.run("BEGIN;\n.import tx.csv tx\nINSERT INTO tx VALUES(78);\nCOMMIT;\nSELECT count(*) AS n FROM tx WHERE a > 70;\n", "-m", "csv")
+    code, out, err = s.run("BEGIN;\n.import tx.csv tx\nINSERT INTO tx VALUES(78);\nCOMMIT;\nSELECT count(*) AS n FROM tx WHERE a > 70;\n", "-m", "csv", *GO_ON)
     t.check(code == 1 and out == "n\n0\n" and "stdin:2: Error: rows and files are loaded on their own" in err, "a load within a transaction: %d %r %r" % (code, out, err))
-    code, out, err = s.run(".param set ? 10115\nSELECT 1 AS a;\n", "-m", "csv")
+    code, out, err = s.run(".param set ? 10115\nSELECT 1 AS a;\n", "-m", "csv", *GO_ON)
     t.check(code == 1 and out == "a\n1\n" and "needs a name" in err, "a parameter needs a name: %d %r %r" % (code, out, err))
     code, out, err = s.run(".param set $1 5\n.param set 2 6\n.param set :_a 7\nSELECT $2 AS a, $1 AS b, :_a AS c;\n.param clear\n"
                            ".param set ?1 8\nSELECT ?1 AS d;\n.param list\n", "-m", "csv")
     t.check((code, out) == (0, "a,b,c\n6,5,7\nd\n8\n?1 8\n"), "names that begin with no letter: %d %r %r" % (code, out, err))
     sql = ("CREATE TABLE pa(id INTEGER PRIMARY KEY);\nCREATE TABLE ch(p REFERENCES pa);\n.mode csv\nPRAGMA foreign_keys = on;\nPRAGMA foreign_keys;\nINSERT INTO ch VALUES(1);\nPRAGMA user_version = 5; VACUUM;\n"
            "BEGIN;\nINSERT INTO pa VALUES(2);\nINSERT INTO ch VALUES(3);\nCOMMIT;\nPRAGMA foreign_keys(0);\nINSERT INTO ch VALUES(4);\nSELECT p FROM ch;\nSELECT count(*) AS n FROM pa;\nDROP TABLE ch; DROP TABLE pa;\n")
-    code, out, err = s.run(sql)
+    code, out, err = s.run(sql, *GO_ON)
     t.check(code == 1 and out == "foreign_keys\n1\np\n4\nn\n0\n" and re.findall(r"stdin:(\d+): Error: FOREIGN", err) == ["6", "10"] and err.count("Error") == 3, "a pragma of a connection holds for the session: %d %r %r" % (code, out, err))
     w = Terminal(s)
     w.sees("> $")
@@ -304,7 +307,7 @@ def groups(t, s):
     lines = ["INSERT INTO many VALUES(%d);" % i for i in range(25000)]
     lines[11999] = "INSERT INTO many VALUES(0);"
     lines[15000] = "INSERT INTO many VALUES(-1) RETURNING a;"
-    code, out, err = s.run("\n".join(["CREATE TABLE many(a INTEGER PRIMARY KEY);", *lines, "SELECT count(*) AS n FROM many;"]), "-m", "csv")
+    code, out, err = s.run("\n".join(["CREATE TABLE many(a INTEGER PRIMARY KEY);", *lines, "SELECT count(*) AS n FROM many;"]), "-m", "csv", *GO_ON)
     t.check((code, out) == (1, "a\n-1\nn\n24999\n") and err.startswith("stdin:12001: Error: UNIQUE constraint failed: many.a\n") and err.count("Error") == 1,
             "an error has its line, and the others are there: %d %r %r" % (code, out[:200], err[:200]))
     with subprocess.Popen(s.command(), env=s.environment(), stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, bufsize=0) as shell:
@@ -358,7 +361,7 @@ def of_psql(t, s):
     code, out, err = s.run("CREATE TABLE p(a INTEGER PRIMARY KEY, b);\nCREATE INDEX p_b ON p(b);\nCREATE VIEW pv AS SELECT 1 AS one;\n.mode list\n\\dv\n\\di p\n\\d+ p\n\\x\nSELECT 1 AS a;\n\\x\nSELECT 1 AS a;\n\\conninfo\n.databases\n\\e\n")
     place = guide_form.url(s.node)
     t.check(code == 1 and out.startswith("pv\np_b\ncolumn|type|") and "CREATE TABLE p" in out and out.endswith("a = 1\na\n1\nConnected to %s.\nmain: %s r/w\n" % (place, place)) and "for people" in err, "psql's: %d %r %r" % (code, out, err))
-    code, out, err = s.run("SELECT id,\n  näme, nope FROM (SELECT 1 AS id, 2 AS näme);\nBEGIN;\nSELECT 1;\nSELECT 1 FRM x y;\nCOMMIT;\n.param set :a 1\nSELECT :a + nope(2);\n", "-m", "csv")
+    code, out, err = s.run("SELECT id,\n  näme, nope FROM (SELECT 1 AS id, 2 AS näme);\nBEGIN;\nSELECT 1;\nSELECT 1 FRM x y;\nCOMMIT;\n.param set :a 1\nSELECT :a + nope(2);\n", "-m", "csv", *GO_ON)
     t.check("nope\n  näme, nope FROM" in err and "\n        ^--- here\n" in err and "\n  SELECT 1 FRM x y;\n               ^--- here\n" in err and "\n  SELECT :a + nope(2);\n              ^--- here\n" in err, "the place of a mistake: %s" % err)
     code, out, err = s.run("EXPLAIN QUERY PLAN SELECT * FROM p WHERE b = 1;\n.eqp on\nSELECT a FROM p WHERE a = 1;\n.eqp off\n.width 3 -4\nSELECT 'abcdef' AS a, 'x' AS b;\nDROP VIEW pv; DROP TABLE p;\n")
     t.check(code == 0 and out == "QUERY PLAN\n`--SEARCH p USING COVERING INDEX p_b (b=?)\nQUERY PLAN\n`--SEARCH p USING INTEGER PRIMARY KEY (rowid=?)\n+---+\n| a |\n+---+\n+---+\n"
@@ -530,11 +533,11 @@ def as_rqlite(t, s):
     code, out, err = Shell(link, s.node, s.folder).run(
         "CREATE TABLE old(id INTEGER PRIMARY KEY, v TEXT)\nINSERT INTO old(v) VALUES('ä,b'), (NULL)\nSELECT * FROM old\nSELECT * FROM nope\n.mode x\n.mode csv\n"
         "SELECT * FROM old;\n.MODE json\nSELECT * FROM old WHERE id = 1")
-    t.check((code, out, err) == (0, AS_RQLITE.replace("URL", guide_form.url(s.node)).replace("PORT", str(s.node.http_port)), ""), "as rqlite's shell: %d %s %r" % (code, out, err))
+    t.check((code, out, err) == (1, AS_RQLITE.replace("URL", guide_form.url(s.node)).replace("PORT", str(s.node.http_port)), ""), "as rqlite's shell: %d %s %r" % (code, out, err))
     code, out, err = Shell(link, s.node, s.folder).run("BEGIN TRANSACTION READONLY; DELETE FROM old; COMMIT\nBEGIN TRANSACTION READONLY")
     t.check(out.count("ERR!") + out.count("Error") == 2 and s.run("SELECT count(*) AS n FROM old", "-m", "csv")[1] == "n\n2\n", "READONLY holds or fails: %r" % out)
     code, out, err = Shell(link, s.node, s.folder).run("SELECT 1", "--port", str(free_port()), where=False)
-    t.check((code, out) == (0, "ERR! no host available to perform the request\n"), "nobody is there: %d %r %r" % (code, out, err))
+    t.check((code, out) == (1, "ERR! no host available to perform the request\n"), "nobody is there: %d %r %r" % (code, out, err))
 
 
 def typing(t, s):
@@ -581,7 +584,13 @@ def typing(t, s):
     with open(os.path.join(s.folder, "two.sql"), "w", encoding="utf-8") as f:
         f.write("select nope;\nselect 'after' || 'wards' as v;\n")
     w.type(".read two.sql\n")
-    t.check(w.sees("two.sql:1: .*nope.*afterwards.*> "), "a file that is read goes on after an error: %r" % w.seen)
+    t.check(w.sees("nope.*> ") and "afterwards" not in w.seen, "a file ends at its first error, and the shell stays: %r" % w.seen)
+    w.type("select nope; select 'after' || 'wards' as v;\n")
+    t.check(w.sees("nope.*afterwards.*> "), "a typed line continues: %r" % w.seen)
+    w.type(".bail off\n")
+    w.sees("> $")
+    w.type(".read two.sql\n")
+    t.check(w.sees("two.sql:1: .*nope.*afterwards.*> "), "after .bail off, so does a file: %r" % w.seen)
     w.type(".bail on\n")
     w.sees("> $")
     w.type(".read two.sql\n")
@@ -724,7 +733,7 @@ def repeated(t, s):
                               ("x'0041'", "blob", "x'0041'"), ("X''", "blob", "x''"), ("\"x'0041'\"", "blob", "x'0041'"), ("'a'' b'", "text", "a' b"), ("\"'a'' b'\"", "text", "a' b"), ("''", "text", "")):
         code, out, err = s.run(".param set :v %s\nSELECT typeof(:v) AS kind, :v AS v;\n" % text, "-m", "line")
         t.check(out == "kind = %s\n   v = %s\n" % (kind, shown), "a parameter written as %s: %d %r %r" % (text, code, out, err))
-    code, out, err = s.run(".param set 1\n.param set ? 5\n.param unset x\n.watch\n.watch x\n")
+    code, out, err = s.run(".param set 1\n.param set ? 5\n.param unset x\n.watch\n.watch x\n", *GO_ON)
     t.check(code == 1 and len(err.splitlines()) == 5 and out == "", "mistakes with them: %r" % err)
     code, out, err = s.run("SELECT 7 AS n;\n.watch 0.1 3\n", "-m", "ndjson")
     t.check(code == 0 and out == '{"n":7}\n' * 4, ".watch: %d %r %r" % (code, out, err))

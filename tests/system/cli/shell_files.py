@@ -12,7 +12,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import named_form
-from cli.shell import Shell, Terminal
+from cli.shell import GO_ON, Shell, Terminal
+from cluster_nodes import raft_state
 
 ROWS = "INSERT INTO t VALUES(1, 'a,b', 'x', x'00ff'), (2, NULL, '', NULL), (3, 'tab' || char(9) || 'line' || char(10) || 'back\\slash \"q\"', '\\N', 'x''00''');\n"
 TEXT = "1\ta,b\tx\tx'00FF'\n2\t\\N\t\t\\N\n3\ttab\\tline\\nback\\\\slash \"q\"\t\\\\N\t\\x'00'\n"
@@ -47,7 +48,7 @@ def once_and_output(case):
     case.check(out == "b\n2\n" and has(s, "late", "a\n1\n") is True, "of a transaction that answers at COMMIT: %r %r" % (out, err))
     code, out, err = s.run(".mode csv\n.output |sort -r >sorted\nVALUES(1), (2), (3);\n.output\nSELECT 5 AS n;\n.output same\nSELECT 1 AS a;\n.output same\nSELECT 2 AS a;\n")
     case.check((code, out) == (0, "n\n5\n") and has(s, "sorted", "column1\n3\n2\n1\n") is True and has(s, "same", "a\n2\n") is True, "a program and files: %r %r %r" % (out, err, has(s, "sorted", "")))
-    code, out, err = s.run(".mode csv\n.once /nowhere/x\nSELECT 1 AS a;\n.once |exit 3\nSELECT 2 AS b;\n")
+    code, out, err = s.run(".mode csv\n.once /nowhere/x\nSELECT 1 AS a;\n.once |exit 3\nSELECT 2 AS b;\n", *GO_ON)
     case.check(code == 1 and out == "a\n1\n" and "/nowhere/x: No such file" in err and "has failed" in err, "what can't be written: %d %r %r" % (code, out, err))
 
 
@@ -59,7 +60,7 @@ def whole_or_not(case):
     live.execute("CREATE TABLE late(a)")
     live.commit()
     for command in (".restore live.db", ".boot live.db"):
-        code, out, err = s.run(command + "\nSELECT count(*) AS n FROM t;\n", "-m", "csv")
+        code, out, err = s.run(command + "\nSELECT count(*) AS n FROM t;\n", "-m", "csv", *GO_ON)
         case.check(code == 1 and out == "n\n3\n" and "live.db-wal may hold recent commits" in err and "wal_checkpoint" in err, "%s: %d %r %r" % (command, code, out, err))
     os.symlink("live.db", os.path.join(s.folder, "link.db"))
     code, out, err = s.run(".restore link.db\n")
@@ -98,7 +99,7 @@ def dumps_of_sqlite(case):
     lines = dump.count("\n")
     code, out, err = s.run("\ufeffSELECT 1 AS a;\n" + dump + "SELECT (SELECT count(*) FROM jar) AS jars, (SELECT count(*) FROM t) AS others;\nSELECT nope;\n", "-m", "csv")
     case.check(code == 1 and out == "a\n1\njars,others\n2,3\n" and "stdin:%d: Error: no such column" % (lines + 3) in err and err.count("Error") == 1, "between other statements: %d %r %r" % (code, out, err))
-    code, out, err = s.run("\n" + dump + "SELECT count(*) AS n FROM jar;\n", "-m", "csv")
+    code, out, err = s.run("\n" + dump + "SELECT count(*) AS n FROM jar;\n", "-m", "csv", *GO_ON)
     case.check(code == 1 and out == "n\n2\n" and "stdin:4: Error: nothing of the dump was loaded: table jar already exists" in err, "it replaces nothing: %d %r %r" % (code, out, err))
     code, out, err = s.run("DROP TABLE jar;\n" + dump[:dump.index("CREATE INDEX")], "-m", "csv")
     case.check(code == 1 and s.run(".tables\n")[1] == "t\n", "half of it: %d %r %r" % (code, out, err))
@@ -114,7 +115,7 @@ def separators(case):
     case.check((code, out, err) == (0, "a|b|c\n1||x|y\n1, x, x'0A'\n", ""), "in a list: %d %r %r" % (code, out, err))
     with open(os.path.join(s.folder, "in.csv"), "w", encoding="utf-8") as f:
         f.write("id~name\n1~x\n")
-    code, out, err = s.run(".separator ~\n.import in.csv new\n.separator ~~\n.import in.csv new\n.mode csv\nSELECT * FROM new;\n.separator\n")
+    code, out, err = s.run(".separator ~\n.import in.csv new\n.separator ~~\n.import in.csv new\n.mode csv\nSELECT * FROM new;\n.separator\n", *GO_ON)
     case.check(code == 1 and out == "id,name\n1,x\n" and "more than one character" in err and "usage: .separator" in err, "of a file that is loaded: %d %r %r" % (code, out, err))
 
 
@@ -128,17 +129,21 @@ def files_of_windows(case):
     case.check((code, out, err) == (0, "name\nZoë\n", copied(2)), "\\copy leaves out the byte order mark: %d %r %r" % (code, out, err))
     code, out, err = s.run(".import old.csv old\n")
     case.check(code == 1 and " encoding=latin1 " in err, "advice that can be typed: %d %r" % (code, err))
-    code, out, err = s.run(".import --csv old.csv old encoding=latin1\nSELECT * FROM old;\n.import --skip x old.csv old\n.import --ascii old.csv old\n.import --csv old.csv\n", "-m", "csv")
+    code, out, err = s.run(".import --csv old.csv old encoding=latin1\nSELECT * FROM old;\n.import --skip x old.csv old\n.import --ascii old.csv old\n.import --csv old.csv\n", "-m", "csv", *GO_ON)
     case.check(code == 1 and out == "id,name\n1,Zoë\n" and "--skip takes a number" in err and "no option --ascii" in err and "usage: .import" in err, "options of sqlite3: %d %r %r" % (code, out, err))
 
 
 def imports(case):
-    """A new table has the names of the first line, and one that is there gets each line: nothing is asked."""
+    """The header for a new table is detected. An existing table gets each line that isn't its names."""
     s = shell_of(case)
     for name, text in (("words.csv", "first,second\nplum,fig\nNULL,\\n\n"), ("jar.csv", 'Name of the fruit,"Weight,\nin g"\nplum,20\nfig,x\n'), ("ids.csv", "ID;Name\n4;x\n"), ("late.csv", "A report\n\nid,name\n5,y\n")):
         with open(os.path.join(s.folder, name), "w", encoding="utf-8") as f:
             f.write(text)
-    code, out, err = s.run(".import words.csv words\nSELECT first, quote(second) AS q FROM words;\n.import words.csv words\nSELECT count(*) AS n FROM words;\n", "-m", "csv")
+    code, out, err = s.run(".import '|printf \"5.1,3.5,rose\\n4.9,3.25,rose\\n4.7,3.2,tulip\\n\"' flowers\nSELECT count(*) AS n FROM flowers;\n", "-m", "csv")
+    case.check((code, out) == (0, "n\n3\n"), "a file without a header keeps its first row: %d %r %r" % (code, out, err))
+    code, out, err = s.run(".import words.csv words\n")
+    case.check(code == 1 and "header=yes or header=no" in err, "the first line may be either: %d %r %r" % (code, out, err))
+    code, out, err = s.run(".import words.csv words header=yes\nSELECT first, quote(second) AS q FROM words;\n.import words.csv words\nSELECT count(*) AS n FROM words;\n", "-m", "csv")
     case.check(code == 0 and out == "first,q\nplum,'fig'\n\"NULL\",'\\n'\nn\n4\n", "texts only: %d %r %r" % (code, out, err))
     code, out, err = s.run("CREATE TABLE jar(label TEXT, weight INTEGER);\n.import --csv --skip 1 jar.csv jar\n.import jar.csv jar\nSELECT * FROM jar;\nCREATE TABLE k(a INTEGER PRIMARY KEY, b);\n.import -skip 1 jar.csv k\n", "-m", "csv")
     case.check(code == 1 and out == 'label,weight\nplum,20\nfig,x\nName of the fruit,"Weight,\nin g"\nplum,20\nfig,x\n' and "line 3: " in err, "with and without the first row, which has a line end: %d %r %r" % (code, out, err))
@@ -155,7 +160,7 @@ def imports(case):
 def programs(case):
     """Rows, statements and dumps from and to programs and other folders, as in sqlite3."""
     s = shell_of(case)
-    code, out, err = s.run(".import '|printf \"7,x\\n8,y\\n\"' n\n.import '|printf \"id,v\\n7,x\\n\"' t2\nSELECT * FROM t2;\n.read '|echo SELECT 5 AS a'\n.read '|exit 3'\n.import '|exit 3' t\n.cd /\n.once |cat\n.shell pwd\n.cd nowhere\n", "-m", "csv")
+    code, out, err = s.run(".import '|printf \"7,x\\n8,y\\n\"' n\n.import '|printf \"id,v\\n7,x\\n\"' t2\nSELECT * FROM t2;\n.read '|echo SELECT 5 AS a'\n.read '|exit 3'\n.import '|exit 3' t\n.cd /\n.once |cat\n.shell pwd\n.cd nowhere\n", "-m", "csv", *GO_ON)
     case.check(code == 1 and out == "id,v\n7,x\na\n5\n/\n" and err.count("has failed") == 2 and "nowhere: No such" in err, "programs: %d %r %r" % (code, out, err))
     code, out, err = s.run("CREATE TABLE w(a);\n.mode csv\n.dump w\n.dump t w\n")
     case.check(code == 0 and out.count("CREATE TABLE w") == 2 and out.count("CREATE TABLE t(") == 1 and not os.path.exists(os.path.join(s.folder, "t")), "tables by their names: %d %r %r" % (code, out, err))
@@ -201,9 +206,9 @@ def wrong_copies(case):
         code, out, err = s.run("\\copy %s\n" % line)
         case.check(code == 1 and words in err and out == "", "\\copy %s: %d %r %r" % (line, code, out, err))
     case.check(s.run("SELECT count(*) AS n FROM k", "-m", "csv")[1] == "n\n0\n" and has(s, "kept", "before") is True, "nothing of it was loaded, and the old file stays")
-    code, out, err = s.run("\\copy nope from stdin\nDROP TABLE k;\n\\.\nSELECT count(*) AS n FROM k;\n", "-m", "csv")
+    code, out, err = s.run("\\copy nope from stdin\nDROP TABLE k;\n\\.\nSELECT count(*) AS n FROM k;\n", "-m", "csv", *GO_ON)
     case.check(code == 1 and out == "n\n0\n", "rows for no table aren't taken for statements: %d %r %r" % (code, out, err))
-    code, out, err = s.run("BEGIN;\nINSERT INTO k VALUES(1, 1);\n\\copy k(a) from stdin\nDROP TABLE k;\n\\.\nCOMMIT;\nSELECT count(*) AS n FROM k;\n", "-m", "csv")
+    code, out, err = s.run("BEGIN;\nINSERT INTO k VALUES(1, 1);\n\\copy k(a) from stdin\nDROP TABLE k;\n\\.\nCOMMIT;\nSELECT count(*) AS n FROM k;\n", "-m", "csv", *GO_ON)
     case.check(code == 1 and out == "n\n0\n" and "not within a transaction" in err, "nor is a load part of a transaction: %d %r %r" % (code, out, err))
 
 
@@ -237,12 +242,31 @@ def large_groups(case):
                 db.execute(line)
         if not own:
             s.run(schema)
-        code, out, err = s.run("\n".join([*lines, ask, "DROP TABLE many;"]), "-m", "csv", "-noheader")
+        code, out, err = s.run("\n".join([*lines, ask, "DROP TABLE many;"]), "-m", "csv", "-noheader", *GO_ON)
         case.check((code, out) == (1, "%d,%d,%d,%d,%d\n" % db.execute(ask).fetchone()) and err.startswith("stdin:1501: Error: ") and err.count("Error") == 1,
                    "%s %s: %d %r %r, SQLite %s" % (schema, wrong, code, out[:200], err[:200], db.execute(ask).fetchone()))
 
 
-TESTS = [once_and_output, whole_or_not, a_file_that_changes_during_its_load, dumps_of_sqlite, imports, programs, schemas, separators, files_of_windows, copies, wrong_copies, typed, large_groups]
+def groups_stop_at_an_error(case):
+    """INSERT statements share log entries, and yet exactly those before the first error are applied."""
+    s = shell_of(case)
+    s.run("CREATE TABLE many(a INTEGER PRIMARY KEY, b REFERENCES many DEFERRABLE INITIALLY DEFERRED);")
+    for place, wrong, kept in ((1, "INTO many VALUES(NULL, 'x', 3)", 0), (2, "INTO many VALUES(1, 1)", 1), (1000, "OR ROLLBACK INTO many VALUES(1, 1)", 999),
+                               (1501, "OR FAIL INTO many VALUES(-5, 1), (1, 1)", 1501), (1777, "INTO many VALUES(-5, 9999)", 1776), (2499, "INTO many VALUES(1, 1) RETURNING a", 2498)):
+        lines = ["PRAGMA foreign_keys=ON;", *("INSERT INTO many VALUES(%d, 1);" % i for i in range(1, 2500)), "DROP TABLE many;"]
+        lines[place] = "INSERT %s;" % wrong
+        before = raft_state(s.node, 60)["commit_index"]
+        code, _, err = s.run("\n".join(lines), "-m", "csv")
+        entries, out = raft_state(s.node, 60)["commit_index"] - before, s.run("SELECT count(*) FROM many; DELETE FROM many;", "-m", "csv", "-noheader")[1]
+        case.check((code, out) == (1, "%d\n" % kept) and err.startswith("stdin:%d: Error: " % (place + 1)) and err.count("Error") == 1 and entries < 60,
+                   "%s: %d, %r rows in %d entries, %r" % (wrong, code, out, entries, err[:200]))
+    dump = "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE later(a);\nCOMMIT;\n"
+    code, _, err = s.run("INSERT INTO nowhere VALUES(1);\n" + dump)
+    case.check(code == 1 and "later" not in s.run(".tables")[1], "a dump after the error isn't loaded: %r" % err)
+
+
+TESTS = [once_and_output, whole_or_not, a_file_that_changes_during_its_load, dumps_of_sqlite, imports, programs, schemas, separators, files_of_windows, copies, wrong_copies, typed, large_groups,
+         groups_stop_at_an_error]
 
 
 if __name__ == "__main__":
