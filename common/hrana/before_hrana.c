@@ -192,7 +192,9 @@ static void put_value(converter *c) {
         } else if (take(c, "{\"type\":\"float\",\"value\":")) {
                 copy_number(c);
                 expect(c, "}");
-        } else if (take(c, "{\"type\":\"blob\",\"base64\":")) {
+        } else if (take(c, "{\"type\":\"blob\",")) {
+                (void) take(c, "\"is_text\":true,");
+                expect(c, "\"base64\":");
                 put_text(c, "{\"base64\":");
                 copy_string(c);
                 expect(c, "}");

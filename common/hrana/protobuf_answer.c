@@ -168,7 +168,9 @@ static void put_value(writer *w, uint32_t field) {
         } else if (take(w, "{\"type\":\"float\",\"value\":")) {
                 put_float(w);
                 expect(w, "}");
-        } else if (take(w, "{\"type\":\"blob\",\"base64\":")) {
+        } else if (take(w, "{\"type\":\"blob\",")) {
+                (void) take(w, "\"is_text\":true,");
+                expect(w, "\"base64\":");
                 put_blob(w);
                 expect(w, "}");
         } else {

@@ -32,6 +32,7 @@ typedef struct http_request {
         rq_bytes authorization;    /* only with http_limits.credentials; empty: none, or too long to be valid */
         rq_bytes websocket_key, websocket_protocols; /* of an offer to speak WebSocket; empty: there is none */
         origin_fields page;        /* which web page sent the request, and to which host */
+        bool rounds_integers;      /* X-Libsql-Client-Version names a Python driver, which sends large ones as floats */
         bool has_body;
         bool has_length;
         uint64_t content_length;   /* if has_length */

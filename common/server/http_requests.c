@@ -17,7 +17,8 @@ static http_conn *conn_of(llhttp_t *parser) { return parser->data; }
 /* Fields that take no memory where they don't come. Of a longer value only the beginning counts. */
 enum { RARE_KEY, RARE_EVENT_ID, RARE_REQUEST_ID, RARE_WEBSOCKET_KEY, RARE_WEBSOCKET_PROTOCOLS, RARE_FETCH_SITE,
        RARE_ORIGIN, RARE_FORWARDED_HOST, RARE_ATTEMPT, RARE_DEADLINE, RARE_NAMESPACE, RARE_NAMESPACE_BIN,
-       RARE_UPGRADE, RARE_WEBSOCKET_VERSION, RARE_READ_LEVEL, RARE_READ_FRESHNESS, RARE_FORWARDED_FOR, RARE_COUNT };
+       RARE_UPGRADE, RARE_WEBSOCKET_VERSION, RARE_READ_LEVEL, RARE_READ_FRESHNESS, RARE_FORWARDED_FOR,
+       RARE_LIBSQL_VERSION, RARE_COUNT };
 
 enum { HOST_BYTES_MAX = 300 }; /* more than a scheme, the longest DNS name and a port */
 
@@ -40,11 +41,17 @@ static const struct { const char *name; uint8_t name_size; uint16_t room; bool i
         [RARE_WEBSOCKET_VERSION] = { NAME("sec-websocket-version"), 8, false },
         [RARE_READ_LEVEL] = { NAME("x-rq-read-level"), 16, true }, /* the read might be stale */
         [RARE_READ_FRESHNESS] = { NAME("x-rq-read-freshness"), 32, true },
+        [RARE_LIBSQL_VERSION] = { NAME("x-libsql-client-version"), 64, true }, /* a rounded id might be used */
 };
 #undef NAME
 
 static rq_bytes rare_of(const http_conn *conn, int field) {
         return conn->in.rare != NULL ? rq_buf_bytes(&conn->in.rare[field]) : (rq_bytes) {0};
+}
+
+static bool rounds_integers(const http_conn *conn) {
+        const rq_bytes driver = rare_of(conn, RARE_LIBSQL_VERSION);
+        return driver.size > 0 && memmem(driver.data, driver.size, "python", strlen("python")) != NULL;
 }
 
 static int on_message_begin(llhttp_t *parser) {
@@ -315,6 +322,7 @@ static int on_headers_complete(llhttp_t *parser) {
                 .deadline = rare_of(conn, RARE_DEADLINE),
                 .read_level = rare_of(conn, RARE_READ_LEVEL),
                 .read_freshness = rare_of(conn, RARE_READ_FRESHNESS),
+                .rounds_integers = rounds_integers(conn),
                 .namespaces = rare_of(conn, RARE_NAMESPACE),
                 .last_event_id = rare_of(conn, RARE_EVENT_ID),
                 .forwarded_for = rare_of(conn, RARE_FORWARDED_FOR),

@@ -160,7 +160,6 @@ rq_err gateway_new(rq_loop *loop, const gateway_config *config, int run_dir_fd, 
         gw->started_mono_us = rq_clock_mono_us();
         gw->started_wall_us = rq_clock_wall_us();
         gw->error_log = gw->warning_log = (rq_log_limit) { .interval_ms = 10000, .burst = 5 };
-        gw->rounding_log = (rq_log_limit) { .interval_ms = 3600 * 1000, .burst = 3 }; /* it may be no mistake */
         rq_list_init(&gw->waiting);
         rq_list_init(&gw->arriving);
         rq_list_init(&gw->node_waits);

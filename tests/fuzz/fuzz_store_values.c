@@ -49,7 +49,7 @@ static void check_vector_blob(rq_bytes blob) {
 
 static void check_time(rq_bytes text) {
         uint8_t written[JSON_TIME_ROOM];
-        const uint8_t *end = json_time_put_text(written, text);
+        const uint8_t *end = json_time_put_text(written, text, true);
         if (end == NULL && text.size == sizeof(int64_t))
                 end = json_time_put_integer(written, (int64_t) rq_get_u64(text.data));
         for (const uint8_t *p = written; end != NULL && p < end; p++)

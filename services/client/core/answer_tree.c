@@ -164,10 +164,12 @@ static bool is_integer(rq_bytes text) {
 /* {"type":"integer","value":"1"} as the value that it is. */
 static rq_err read_typed(reader *r, json_value *value, unsigned depth) {
         json_value type = {0}, content = {0};
+        bool is_text_as_bytes = false; /* because it isn't UTF-8 */
         do {
                 rq_bytes name;
                 if (!take(r, '"') || read_string(r, &name) < 0 || !take(r, ':'))
                         return RQ_EPROTO;
+                is_text_as_bytes |= rq_bytes_equal(name, rq_bytes_text("is_text"));
                 rq_err e = read_value(r, rq_bytes_equal(name, rq_bytes_text("type")) ? &type : &content, depth + 1);
                 if (e < 0)
                         return e;
@@ -181,7 +183,7 @@ static rq_err read_typed(reader *r, json_value *value, unsigned depth) {
         }
         if (rq_bytes_equal(type.text, rq_bytes_text("blob"))) {
                 uint8_t *const at = (uint8_t *) (uintptr_t) content.text.data; /* it takes less room than its base64 */
-                value->kind = JSON_BYTES;
+                value->kind = is_text_as_bytes ? JSON_STRING : JSON_BYTES;
                 return content.kind == JSON_STRING &&
                                        (content.text.size == 0 ||
                                         base64_decode(content.text, at, content.text.size, &value->text.size))

@@ -4,6 +4,7 @@
 
 #include "base/csv_text.h"
 #include "base/json_text.h"
+#include "base/utf8.h"
 #include "show/text.h"
 
 enum { BLOB_BYTES_SHOWN = 32 };
@@ -139,7 +140,8 @@ static rq_err append_json_nested(rq_buf *to, const row_style *style, const json_
 static rq_err append_json(rq_buf *to, const row_style *style, const json_value *value) {
         if (value->kind == JSON_ARRAY || value->kind == JSON_OBJECT)
                 return append_json_nested(to, style, value);
-        if (value->kind == JSON_BYTES)
+        const bool is_no_utf8 = value->kind == JSON_STRING && utf8_valid_prefix(value->text) < value->text.size;
+        if (value->kind == JSON_BYTES || is_no_utf8)
                 return append_json_blob(to, style, value->text);
         return value->kind == JSON_STRING ? append_json_text(to, value->text) : rq_buf_append_bytes(to, value->text);
 }

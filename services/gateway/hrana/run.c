@@ -6,7 +6,6 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
-#include "catalog.h"
 #include "cluster/idempotency.h"
 #include "feature_levels.h"
 #include "hrana/look_ahead.h"
@@ -14,7 +13,6 @@
 #include "hrana/results.h"
 #include "messages/statement.h"
 #include "request/tally.h"
-#include "request/warnings.h"
 
 enum { BUSY_US_MAX = 5000, SCANNED_BYTES_MAX = 128 * 1024 * 1024 };
 
@@ -132,6 +130,17 @@ static bool needs(const hrana_condition *c, uint32_t step) {
         return false;
 }
 
+/* Python's drivers bind an integer beyond 32 bits as a float. From 2^53 on, that may be another integer. */
+static bool may_be_rounded(const hrana_run *run, uint32_t i) {
+        const hrana_statement *s = statement_at(run, i);
+        for (uint32_t k = 0; run->rounds_integers && k < s->argument_count; k++) {
+                const value *v = &s->arguments[k].value;
+                if (v->kind == VALUE_REAL && fabs(v->real) >= 0x1p53 && fabs(v->real) <= 0x1p63)
+                        return true;
+        }
+        return false;
+}
+
 /* --- a batch that is a transaction ------------------------------------------------ */
 
 static rq_bytes sql_at(const hrana_run *run, uint32_t i) {
@@ -177,7 +186,7 @@ static uint32_t find_commit(hrana_run *run) {
         run->outcomes[run->step] = DONE;
         /* A stored text may be used a million times. No request has room for that, so the rest isn't looked at. */
         for (uint64_t bytes = 0; i < request->step_count && bytes <= SCANNED_BYTES_MAX; bytes += sql_at(run, i++).size)
-                if (!needs(request->steps[i].condition, i - 1) ||
+                if (!needs(request->steps[i].condition, i - 1) || may_be_rounded(run, i) ||
                     !would_hold(run, request->steps[i].condition, i - 1, DONE) || move_at(run, i) != SQL_STAYS)
                         break;
         if (i + 1 >= request->step_count || !needs(request->steps[i].condition, i - 1) ||
@@ -207,19 +216,6 @@ static bool needs_prefixes(const hrana_statement *s) {
         return false;
 }
 
-/* Some drivers send large integers as floats. Only the client knows whether it meant a float, so this can't fail. */
-static void warn_if_rounded(const exchange *client, const value *v) {
-        if (v->kind != VALUE_REAL || fabs(v->real) < 0x1p53 || fabs(v->real) > 0x1p63)
-                return;
-        const rq_bytes name = client->params.database_name.size > 0 ? client->params.database_name
-                                                                    : rq_bytes_text(DEFAULT_DATABASE_NAME);
-        char text[2 * PARAM_WARNING_BYTES];
-        (void) snprintf(text, sizeof text, "a parameter for the database \"%.*s\" is a float of at least 2^53. If it "
-                        "was an integer, such as a 64-bit id, the driver has rounded it; pass it as a string, or in "
-                        "JavaScript as a BigInt", (int) name.size, (const char *) name.data);
-        warnings_log(&client->gw->rounding_log, client->conn, text);
-}
-
 static rq_err put_statement(hrana_run *run, uint32_t i) {
         const hrana_statement *s = statement_at(run, i);
         const uint32_t level = run->work.client->gw->node.feature_level;
@@ -235,7 +231,6 @@ static rq_err put_statement(hrana_run *run, uint32_t i) {
                 r = statement_put_sql(statements, sql);
         for (uint32_t k = 0; k < s->argument_count && r >= 0; k++) {
                 const hrana_argument *a = &s->arguments[k];
-                warn_if_rounded(run->work.client, &a->value);
                 r = statement_put_parameter(statements, keeps_prefixes ? a->name : parameter_name_bare(a->name),
                                             &a->value);
         }
@@ -443,6 +438,12 @@ static void start_step(hrana_run *run) {
                              ERROR_SQLITE_ERROR, ERROR_INVALID_REQUEST);
                 return;
         }
+        if (may_be_rounded(run, run->step)) {
+                step_refused(run, "a parameter is at least 2^53, and this driver rounds such integers: pass it as a "
+                             "string, and write CAST(? AS INTEGER) or CAST(? AS REAL)",
+                             ERROR_SQLITE_ERROR, ERROR_INVALID_REQUEST);
+                return;
+        }
         const sql_move move = move_of(sql);
         if (run->gathered + run->answer.size > SESSION_RESULTS_BYTES_MAX && move != SQL_ROLLBACK) {
                 step_refused(run,
@@ -551,6 +552,7 @@ void hrana_run_init(hrana_run *run, hrana_stream *stream, exchange *client, void
                 .typed = true, .awaits_rollback = true,
         };
         *run = (hrana_run) { .stream = stream, .done = done };
+        run->rounds_integers = client->conn != NULL && http_conn_request(client->conn)->rounds_integers;
         session_work_init(&run->work, &protocol, &stream->session, client);
 }
 

@@ -48,6 +48,7 @@ struct hrana_run {
         uint8_t *outcomes;       /* of its steps */
         uint32_t outcome_room;
         rq_buf errors;
+        bool rounds_integers;    /* the client's driver does */
         bool has_replayed;       /* a call had its result from an earlier attempt */
         bool undone;             /* the batch's transaction has failed, and its ROLLBACK is still to come */
         rq_timer pause;          /* for hrana_run_pauses() */

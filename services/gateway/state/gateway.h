@@ -180,7 +180,7 @@ typedef struct gateway {
         json_body *bodies[JSON_BODIES_KEPT];
         size_t body_count;
         gateway_join joins[GATEWAY_JOINS_MAX];
-        rq_log_limit error_log, warning_log, rounding_log;
+        rq_log_limit error_log, warning_log;
         struct denial_quota *denials; /* of the catalog's users */
 
         void (*on_node)(void *arg);   /* called when node may have changed; NULL: nobody asks */

@@ -120,22 +120,26 @@ static void put_type(writer *w, rq_bytes key, const char *type) {
 
 static void put_real(writer *w, rq_bytes key, double value) {
         uint8_t text[JSON_REAL_ROOM];
-        if (!isfinite(value) && !w->filter->as_rqlite) {
-                put(w, value > 0 ? "\"Infinity\"" : "\"-Infinity\"");
-                put_type(w, key, "real");
-                return;
-        }
         const size_t size = (size_t) (json_real_put(text, value) - text);
         note(w, rq_buf_append(w->out, text, size));
-        /* So a reader that knows whole numbers from others doesn't take it for an INTEGER. */
-        if (!w->filter->as_rqlite && memchr(text, '.', size) == NULL && memchr(text, 'e', size) == NULL)
-                put(w, ".0");
+        if (w->filter->as_rqlite)
+                return;
+        if (!isfinite(value))
+                put_type(w, key, "real");
+        else if (memchr(text, '.', size) == NULL && memchr(text, 'e', size) == NULL)
+                put(w, ".0"); /* so that it isn't taken for an INTEGER */
 }
 
 static void put_bytes(writer *w, rq_bytes key, uint8_t kind, rq_bytes bytes) {
         const bool typed = !w->filter->as_rqlite;
-        if (kind == VALUE_TEXT && (!typed || utf8_valid_prefix(bytes) == bytes.size)) {
+        if (kind == VALUE_TEXT && utf8_valid_prefix(bytes) == bytes.size) {
                 note(w, json_text_append(w->out, bytes));
+                return;
+        }
+        if (kind == VALUE_TEXT && !typed) { /* as in a query's result; base64 would look like text */
+                for (size_t i = 0; i < bytes.size; i++)
+                        note(w, rq_buf_printf(w->out, "%c%u", i == 0 ? '[' : ',', bytes.data[i]));
+                put(w, "]");
                 return;
         }
         note(w, json_base64_append(w->out, bytes));

@@ -43,7 +43,9 @@ void json_begin(json_writer *w, const json_options *options) {
         empty(&w->out);
         empty(&w->row);
         w->failed = false;
-        w->options = options->typed ? (json_options) { .typed = true, .codes = options->codes } : *options;
+        w->options = *options;
+        if (options->typed)
+                w->options = (json_options) { .typed = true, .is_lossy = options->is_lossy, .codes = options->codes };
         w->status.error = w->status.request_error = w->cause = ERROR_NONE;
         w->status.session[0] = '\0';
         w->code = ERROR_SQLITE_ERROR;

@@ -1,8 +1,10 @@
 #include "core/json_writer.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/utf8.h"
 #include "core/json_time.h"
 #include "core/number_text.h"
 #include "core/typed_rows.h"
@@ -345,12 +347,13 @@ void json_cell_integer(json_writer *w, int64_t value) {
         if (p == NULL)
                 return;
         json_column_kind kind = w->columns[w->next_cell].kind;
+        const bool is_lossy = w->options.is_lossy;
         uint8_t *end = NULL;
 
-        if (kind == JSON_COLUMN_BOOLEAN) {
+        if (kind == JSON_COLUMN_BOOLEAN && (value == 0 || value == 1 || is_lossy)) {
                 memcpy(p, value > 0 ? "true" : "false", 5);
                 end = p + (value > 0 ? 4 : 5);
-        } else if (kind == JSON_COLUMN_TIME) {
+        } else if (kind == JSON_COLUMN_TIME && (json_time_has_clear_unit(value) || is_lossy)) {
                 end = put_time_cell(p, json_time_put_integer(p + 1, value));
         }
         cell_end(w, end != NULL ? end : json_integer_put(p, value));
@@ -361,29 +364,13 @@ void json_cell_real(json_writer *w, double value) {
                 TYPED_CELL(w, typed_real(to, value));
                 return;
         }
+        if (w->options.is_lossy && isinf(value)) {
+                json_cell_null(w);
+                return;
+        }
         uint8_t *p = cell_begin(w, JSON_REAL_ROOM);
         if (p != NULL)
                 cell_end(w, json_real_put(p, value));
-}
-
-void json_cell_text(json_writer *w, rq_bytes value) {
-        if (w->failed)
-                return;
-        if (w->options.typed) {
-                TYPED_CELL(w, typed_text(to, value));
-                return;
-        }
-        if (w->columns[w->next_cell].kind == JSON_COLUMN_TIME) {
-                uint8_t text[JSON_TIME_ROOM + 2];
-                uint8_t *end = put_time_cell(text, json_time_put_text(text + 1, value));
-                if (end != NULL) {
-                        cell_word(w, (const char *) text, (size_t) (end - text));
-                        return;
-                }
-        }
-        rq_buf *to = cell_buffer(w);
-        if (to != NULL)
-                cell_buffer_end(w, to, json_text_append(to, value));
 }
 
 static rq_err byte_array_append(json_writer *w, rq_buf *to, rq_bytes bytes) {
@@ -404,6 +391,30 @@ static rq_err byte_array_append(json_writer *w, rq_buf *to, rq_bytes bytes) {
         return r < 0 ? r : rq_buf_append_text(to, "]");
 }
 
+/* Bytes that aren't UTF-8 fit no JSON string, so they are written as an array, or in typed form as a BLOB. An error
+ * instead would come too late for RETURNING, whose write is applied. */
+static rq_err text_append(json_writer *w, rq_buf *to, rq_bytes text) {
+        if (w->options.is_lossy || utf8_valid_prefix(text) == text.size)
+                return w->options.typed ? typed_text(to, text) : json_text_append(to, text);
+        return w->options.typed ? typed_text_bytes(to, text) : byte_array_append(w, to, text);
+}
+
+void json_cell_text(json_writer *w, rq_bytes value) {
+        if (w->failed)
+                return;
+        if (!w->options.typed && w->columns[w->next_cell].kind == JSON_COLUMN_TIME) {
+                uint8_t text[JSON_TIME_ROOM + 2];
+                uint8_t *end = put_time_cell(text, json_time_put_text(text + 1, value, w->options.is_lossy));
+                if (end != NULL) {
+                        cell_word(w, (const char *) text, (size_t) (end - text));
+                        return;
+                }
+        }
+        rq_buf *to = cell_buffer(w);
+        if (to != NULL)
+                cell_buffer_end(w, to, text_append(w, to, value));
+}
+
 bool json_cell_blob_is_base64(const json_writer *w) {
         return w->options.typed ||
                (!w->failed && w->columns[w->next_cell].kind != JSON_COLUMN_TEXTUAL && !w->options.blob_array);
@@ -419,7 +430,7 @@ void json_cell_blob(json_writer *w, rq_bytes value) {
                 return;
         rq_err r;
         if (w->columns[w->next_cell].kind == JSON_COLUMN_TEXTUAL)
-                r = json_text_append(to, value);
+                r = text_append(w, to, value);
         else if (w->options.blob_array)
                 r = byte_array_append(w, to, value);
         else

@@ -17,15 +17,16 @@
 typedef struct json_options {
         bool associative, timings, pretty, blob_array;
         bool typed; /* results as in core/typed_rows.h; then none of the options above counts */
+        bool is_lossy; /* for entries before the rule results_keep_values: conversions may change a value */
         bool codes; /* errors have "code", or in typed form also "extended_code" */
 } json_options;
 
 /* How a column's cells are shown. Its declared type (lower-cased) says that. */
 typedef enum json_column_kind {
         JSON_COLUMN_PLAIN,
-        JSON_COLUMN_BOOLEAN,  /* boolean: INTEGER as true/false */
+        JSON_COLUMN_BOOLEAN,  /* boolean: 1 and 0 as true and false */
         JSON_COLUMN_TIME,     /* date, datetime, timestamp: RFC 3339 */
-        JSON_COLUMN_TEXTUAL,  /* text, json, varchar...: a BLOB is shown as string */
+        JSON_COLUMN_TEXTUAL,  /* text, json, varchar...: a BLOB of UTF-8 is shown as string */
 } json_column_kind;
 
 typedef struct json_column {

@@ -3,6 +3,7 @@
 typedef struct moment {
         unsigned year, month, day, hour, minute, second, nanosecond;
         int offset_minutes;
+        bool is_truncated;
 } moment;
 
 static uint8_t *put_number(uint8_t *p, unsigned value, unsigned digits) {
@@ -52,6 +53,13 @@ static void moment_set_date(moment *m, int64_t days_since_1970) {
         m->day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
         m->month = month_from_march < 10 ? month_from_march + 3 : month_from_march - 9;
         m->year = (unsigned) ((int64_t) year_of_era + era * 400 + (m->month <= 2));
+}
+
+bool json_time_has_clear_unit(int64_t value) {
+        const uint64_t size = value < 0 ? -(uint64_t) value : (uint64_t) value, seconds_max = UINT32_MAX; /* 2106 */
+        const bool is_seconds = size >= 100'000'000 && size <= seconds_max,
+                   is_milliseconds = size > 1'000'000'000'000 && size / 1000 <= seconds_max;
+        return value == 0 || is_seconds || is_milliseconds;
 }
 
 uint8_t *json_time_put_integer(uint8_t *p, int64_t value) {
@@ -133,6 +141,7 @@ static void take_fraction(rq_bytes *text, moment *m) {
         skip(text, 1);
         unsigned value = 0, digits = 0;
         for (; is_digit(*text, 0); skip(text, 1)) {
+                m->is_truncated |= digits == 9 && text->data[0] != '0';
                 if (digits == 9)
                         continue;
                 value = value * 10 + (unsigned) (text->data[0] - '0');
@@ -159,7 +168,7 @@ static bool take_offset(rq_bytes *text, moment *m) {
         return true;
 }
 
-uint8_t *json_time_put_text(uint8_t *p, rq_bytes text) {
+uint8_t *json_time_put_text(uint8_t *p, rq_bytes text, bool may_truncate) {
         moment m = {0};
 
         if (text.size > 0 && text.data[text.size - 1] == 'Z')
@@ -188,5 +197,5 @@ uint8_t *json_time_put_text(uint8_t *p, rq_bytes text) {
         take_fraction(&text, &m);
         if (text.size > 0 && !take_offset(&text, &m))
                 return NULL;
-        return text.size == 0 ? put_moment(p, &m) : NULL;
+        return text.size == 0 && (may_truncate || !m.is_truncated) ? put_moment(p, &m) : NULL;
 }

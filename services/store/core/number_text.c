@@ -236,8 +236,10 @@ static uint8_t *put_exact(uint8_t *p, double value) {
 }
 
 uint8_t *json_real_put(uint8_t *p, double value) {
-        if (__builtin_isnan(value) || __builtin_isinf(value))
+        if (__builtin_isnan(value))
                 return put_bytes(p, "null", 4);
+        if (__builtin_isinf(value))
+                return value > 0 ? put_bytes(p, "\"Infinity\"", 10) : put_bytes(p, "\"-Infinity\"", 11);
         if (__builtin_signbit(value)) {
                 *p++ = '-';
                 value = -value;

@@ -15,7 +15,7 @@ uint8_t *json_integer_put(uint8_t *p, int64_t value);
 
 /* Writes the fewest digits that read back as the same double; of several such numbers the nearest.
  * The notation is plain for 1e-6 <= |value| < 1e21, else d.ddde+21 or d.ddde-7. Whole values have
- * no point. Negative zero is -0. Infinity and NaN, which JSON lacks, are null. */
+ * no point. Negative zero is -0. JSON lacks infinity, which is "Infinity" or "-Infinity", and NaN, which is null. */
 uint8_t *json_real_put(uint8_t *p, double value);
 
 #endif

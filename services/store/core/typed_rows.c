@@ -50,8 +50,8 @@ rq_err typed_text(rq_buf *out, rq_bytes value) {
 }
 
 /* The base64 has no padding, which some clients refuse, and all can do without. */
-rq_err typed_blob(rq_buf *out, rq_bytes value) {
-        rq_err r = put(out, "{\"type\":\"blob\",\"base64\":");
+static rq_err put_bytes(rq_buf *out, const char *head, rq_bytes value) {
+        rq_err r = put(out, head);
         if (r >= 0)
                 r = json_base64_append(out, value);
         if (r < 0)
@@ -60,6 +60,13 @@ rq_err typed_blob(rq_buf *out, rq_bytes value) {
         while (out->data[out->size - 1] == '=')
                 out->size--;
         return put(out, "\"}");
+}
+
+rq_err typed_blob(rq_buf *out, rq_bytes value) { return put_bytes(out, "{\"type\":\"blob\",\"base64\":", value); }
+
+/* The mark precedes the bytes, because some readers take the last member for the value. */
+rq_err typed_text_bytes(rq_buf *out, rq_bytes value) {
+        return put_bytes(out, "{\"type\":\"blob\",\"is_text\":true,\"base64\":", value);
 }
 
 rq_err typed_column(rq_buf *out, const char *name, const char *type) {

@@ -23,6 +23,7 @@ rq_err typed_null(rq_buf *out);
 rq_err typed_integer(rq_buf *out, int64_t value);
 rq_err typed_real(rq_buf *out, double value);
 rq_err typed_text(rq_buf *out, rq_bytes value);
+rq_err typed_text_bytes(rq_buf *out, rq_bytes value); /* text that isn't UTF-8: a BLOB with "is_text":true */
 rq_err typed_blob(rq_buf *out, rq_bytes value);
 
 /* One member of "cols". type: as declared; NULL: there is none. */

@@ -20,6 +20,7 @@
 #include "execute/kept_answers.h"
 #include "execute/request_run.h"
 #include "load_chunk.h"
+#include "sql_rules.h"
 #include "log/log.h"
 #include "log_entry.pb-c.h"
 #include "sqlite/connection.h"
@@ -555,6 +556,7 @@ static void begin_answer(const request_run *r, json_writer *json) {
         json_options options = stmt_rows_options(r->entry->render, codes);
         options.timings = options.timings &&
                           r->entry->idempotency == NULL; /* a kept answer must be the same everywhere */
+        options.is_lossy = !sql_rules_at(r->c->level).results_keep_values;
         json_begin(json, &options);
 }
 

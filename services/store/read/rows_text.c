@@ -6,6 +6,7 @@
 
 #include "base/csv_text.h"
 #include "base/json_text.h"
+#include "base/utf8.h"
 #include "core/number_text.h"
 
 enum { FLUSH_BYTES = 60 * 1024, NUMBER_ROOM = 40 };
@@ -78,7 +79,7 @@ static void put_value(rows_text *t, sqlite3_stmt *row, int i) {
                         t->err = RQ_ENOMEM;
                 if (t->err < 0)
                         return;
-                if (is_json && type == SQLITE_TEXT)
+                if (is_json && type == SQLITE_TEXT && utf8_valid_prefix(bytes) == bytes.size)
                         t->err = json_text_append(&t->out, bytes);
                 else if (is_json)
                         t->err = json_blob_append(&t->out, bytes);

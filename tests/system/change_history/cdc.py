@@ -210,12 +210,12 @@ def what_is_sent(case):
     execute(node, "CREATE TABLE t(x)", "CREATE TABLE u(a, b, c, d)", "CREATE TABLE other(x)")
     execute(node, "INSERT INTO t VALUES(1)", "INSERT INTO other VALUES(1)", "INSERT INTO t VALUES(2)", "INSERT INTO t VALUES(3)")
     execute(node, "INSERT INTO other VALUES(2)")
-    execute(node, "INSERT INTO u VALUES(x'00ff', 9007199254740993, 2.5, 'é'), (NULL, 1, 1.0, '')")
+    execute(node, "INSERT INTO u VALUES(x'00ff', 9007199254740993, 2.5, 'é'), (NULL, -1e999, 1.0, CAST(x'61ff' AS TEXT))")
     execute(node, "UPDATE t SET x = 4 WHERE x = 3", "DELETE FROM t WHERE x = 1")
     events = wait_for("all of it", 10, lambda: len(case.webhook.events()) >= 7 and case.webhook.events())
     case.check([(e["op"], e["table"], e.get("after", {}).get("x")) for e in events if e["table"] != "u"]
                == [("INSERT", "t", 1), ("INSERT", "t", 2), ("INSERT", "t", 3), ("UPDATE", "t", 4), ("DELETE", "t", None)], "the events: %s" % events)
-    case.check([e["after"] for e in events if e["table"] == "u"] == [{"a": "AP8=", "b": 9007199254740993, "c": 2.5, "d": "é"}, {"a": None, "b": 1, "c": 1.0, "d": ""}],
+    case.check([e["after"] for e in events if e["table"] == "u"] == [{"a": "AP8=", "b": 9007199254740993, "c": 2.5, "d": "é"}, {"a": None, "b": "-Infinity", "c": 1.0, "d": [97, 255]}],
                "values: %s" % events)
     case.check(all(change["index"] > 0 and change["commit_timestamp"] > 1e12 for change in case.webhook.changes()), "each has its index and its time")
     path, headers, body, _ = case.webhook.requests[0]

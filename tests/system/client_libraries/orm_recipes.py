@@ -128,15 +128,16 @@ def sqlalchemy_values(c: cases.Case) -> None:
 
 
 def python_large_integers(c: cases.Case) -> None:
-    """Also fails once the driver stops rounding, so that the manual's warning is removed."""
+    """Also fails once the driver stops rounding, so that the refusal is removed."""
     folder, node = os.path.join(c.args.work, "python"), c.node("a")
     os.makedirs(folder, exist_ok=True)
     file, command = languages.python(folder)
     node.wait_ready()
     languages.write(folder, file, languages.addressed(languages.example("Python"), guide_form.url(node))
-                    + 'print(db.execute("SELECT CAST(? AS INTEGER), CAST(? AS INTEGER)", (2**53 + 1, str(2**53 + 1))).fetchone())')
+                    + 'try:\n    db.execute("SELECT ?", (2**53 + 1,))\nexcept ValueError as e:\n    print("this driver rounds" in str(e))\n'
+                    + 'print(db.execute("SELECT CAST(? AS INTEGER), CAST(? AS INTEGER)", (2**53 - 1, str(2**53 + 1))).fetchone())')
     output = languages.finished(command, folder, node).stdout
-    c.check(output.endswith("(%d, %d)\n" % (2**53, 2**53 + 1)), output[-3000:])
+    c.check(output.endswith("True\n(%d, %d)\n" % (2**53 - 1, 2**53 + 1)), output[-3000:])
 
 
 def in_mode(title: str, transactions: str, name: str, command: str):

@@ -498,7 +498,7 @@ def bodies():
         ("-0", "integer", "0"), ("1e3", "real", "1000"), ("true", "integer", "1"),
         ("false", "integer", "0"), ("9223372036854775807", "integer", "9223372036854775807"),
         ("-9223372036854775808", "integer", "-9223372036854775808"),
-        ("9223372036854775808", "real", "9223372036854776000"),
+        ("9223372036854776000", "real", "9223372036854776000"),
     ]
     yield "parameters", FOO, [
         query('[["SELECT ?1 AS v,typeof(?1) AS t",%s]]' % text,
@@ -698,26 +698,26 @@ def responses():
         cell("SELECT " + sql, "real", text) for sql, text in reals] + [
         cell("SELECT 9223372036854775807", "integer", "9223372036854775807"),
         cell("SELECT -9223372036854775807 - 1", "integer", "-9223372036854775808"),
-        cell("SELECT 1e999", "real", "null", deviates=True, name="Infinity is null"),
-        cell("SELECT -1e999", "real", "null", deviates=True),
+        cell("SELECT 1e999", "real", '"Infinity"', name="Infinity is a string"),
+        cell("SELECT -1e999", "real", '"-Infinity"'),
         query('["SELECT 1 AS a","SELECT 9e999 AS v, 2 AS w"]',
               J('{"results":[{"columns":["a"],"types":["integer"],"values":[[1]]},'
-                '{"columns":["v","w"],"types":["real","integer"],"values":[[null,2]]}]}'),
-              deviates=True, name="Infinity costs nothing else"),
+                '{"columns":["v","w"],"types":["real","integer"],"values":[["Infinity",2]]}]}'),
+              name="Infinity costs nothing else"),
         query('["SELECT 9e999 AS v"]', J('{"results":[{"types":{"v":"real"},'
-                                         '"rows":[{"v":null}]}]}'),
-              "?associative", deviates=True),
+                                         '"rows":[{"v":"Infinity"}]}]}'),
+              "?associative"),
         cell("SELECT 1e999 - 1e999", "", "null", name="NaN is NULL in SQLite already"),
     ]
 
-    bools = [(1, "true"), (0, "false"), (-5, "false"), (7, "true"), ("NULL", "null"),
+    bools = [(1, "true"), (0, "false"), (-5, "-5"), (7, "7"), ("NULL", "null"),
              ("'x'", '"x"'), ("1.5", "1.5")]
     yield "booleans", ["CREATE TABLE b(x BOOLEAN, y BOOL)"], [
         row for value, text in bools for row in (
             execute(json.dumps(["DELETE FROM b", "INSERT INTO b VALUES(%s, 1)" % value]), R(".*")),
             query('["SELECT * FROM b"]',
                   J('{"results":[{"columns":["x","y"],"types":["boolean","bool"],'
-                    '"values":[[%s,1]]}]}' % text), name="boolean %s" % value))]
+                    '"values":[[%s,1]]}]}' % text), name="boolean %s" % value, deviates=value in (-5, 7)))]
 
     dates = [("'2024-01-02'", "2024-01-02T00:00:00Z"),
              ("'2024-01-02 03:04:05'", "2024-01-02T03:04:05Z"),
@@ -728,7 +728,7 @@ def responses():
              ("'2024-01-02 03:04'", "2024-01-02T03:04:00Z"),
              ("'2024-01-02T03:04'", "2024-01-02T03:04:00Z"),
              ("'2024-02-29'", "2024-02-29T00:00:00Z"),
-             ("0", "1970-01-01T00:00:00Z"), ("-5", "1969-12-31T23:59:55Z"),
+             ("0", "1970-01-01T00:00:00Z"), ("-157766400", "1965-01-01T00:00:00Z"),
              ("1704164645", "2024-01-02T03:04:05Z"), ("1704164645000", "2024-01-02T03:04:05Z"),
              ("1704164645250", "2024-01-02T03:04:05.25Z")]
     kept = ["03:04:05", "not a date", "", "2024-1-2", "2024-02-30", "2024-13-01"]
@@ -747,7 +747,9 @@ def responses():
         rows += stored("abc"[(n + 1) % 3], value, json.dumps(text))
     for n, value in enumerate(kept):
         rows += stored("abc"[n % 3], "'%s'" % value, json.dumps(value), deviates=True)
-    rows += stored("b", "1000000000000", "1000000000000", deviates=True)
+    for unclear in ("-5", "20240102", "157766400000", "1000000000000", "20240102030405"):
+        rows += stored("b", unclear, unclear, deviates=True)
+    rows += stored("b", "'2024-01-02 03:04:05.1234567891'", '"2024-01-02 03:04:05.1234567891"', deviates=True)
     rows += stored("b", "1.5", "1.5") + stored("c", "2460000.5", "2460000.5")
     rows += stored("a", "NULL", "null") + stored("a", "x'41'", '"QQ=="')
     rows += [
@@ -785,7 +787,7 @@ def responses():
         for text in ("<a>&'\"\\/", "\u2028\u2029", "\b\f\n\r\t\x01\x1f\x7f", "", "žluťoučký 🐎",
                      "nul\x00inside", "a" * 100000)] + [
         query('["SELECT cast(x\'61ff62\' AS TEXT) AS v"]',
-              columns(["v"], ["text"], [["a\ufffdb"]]), name="invalid UTF-8 in the database"),
+              columns(["v"], ["text"], [[[97, 255, 98]]]), deviates=True, name="invalid UTF-8 in the database"),
         query('["SELECT 1 AS \\"<&\\u00e9\\""]', columns(["<&é"], ["integer"], [[1]])),
         query('["SELECT * FROM \\"<nope>\\""]',
               J('{"results":[{"error":"no such table: <nope>","code":"SQLITE_ERROR"}]}')),
@@ -962,7 +964,7 @@ def responses():
         request('["ANALYZE","SELECT count(*) > 0 AS n FROM sqlite_stat1"]',
                 J('{"results":[{},{"columns":["n"],"types":["integer"],"values":[[1]]}]}'), deviates=True),
         request('["INSERT INTO m(v) VALUES(\'inf\') RETURNING 9e999 AS x"]',
-                J('{"results":[{"columns":["x"],"types":["real"],"values":[[null]]}]}'), deviates=True,
+                J('{"results":[{"columns":["x"],"types":["real"],"values":[["Infinity"]]}]}'), deviates=True,
                 name="Inf doesn't turn what is committed into a 500"),
         count_is("m", 8, deviates=True),
         request('["INSERT INTO m(v) VALUES(\'t1\')","SELECT * FROM nope","INSERT INTO m(v) VALUES(\'t2\')"]',

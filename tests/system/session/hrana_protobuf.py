@@ -341,6 +341,23 @@ def floats(c):
     c.check(said == [[value(1.5), value("real")]], "in a batch: %s" % said)
 
 
+def values_never_change(c):
+    """Python's drivers send large integers as rounded floats, and no string can hold text that isn't UTF-8."""
+    s = hrana.Stream(ready(c))
+    s.send(execute("CREATE TABLE t(id INTEGER PRIMARY KEY)"), execute("INSERT INTO t VALUES(?)", 2 ** 53))
+    c.check(s.rows("SELECT CAST(x'61ff62' AS TEXT)") == [["Yf9i"]], "text that isn't UTF-8 comes as its bytes")
+    c.check(s.rows("SELECT count(*) FROM t WHERE id = ?", 2.0 ** 53) == [["1"]], "other drivers mean a float")
+    s.headers = {"x-libsql-client-version": "libsql-remote-libsql-python-rpc-0.1.11"}
+    for number in (2.0 ** 53, -2.0 ** 63):
+        said = s.send(execute("DELETE FROM t WHERE id = ?", number))[0]
+        c.check("this driver rounds" in said.get("message", ""), "%r: %s" % (number, said))
+    done = [{"type": "ok", "step": step} for step in range(3)]
+    transaction = batch(("BEGIN", None), ("DELETE FROM t WHERE id = ?", done[0]), ("COMMIT", done[1]), ("ROLLBACK", {"type": "not", "cond": done[2]}))
+    transaction["batch"]["steps"][1]["stmt"]["args"] = [value(2.0 ** 53)]
+    c.check("this driver rounds" in str(s.send(transaction)), "in a transaction")
+    c.check(s.rows("SELECT count(*) FROM t WHERE id > ? AND id < ?", 2.0 ** 53 - 1, 1e19) == [["1"]], "the row is there, and other floats pass")
+
+
 if __name__ == "__main__":
     hrana.Stream.encoding = Protobuf
-    sys.exit(cases.main((*hrana.OF_ANY_ENCODING, streams_of_a_socket, what_is_none, floats), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((*hrana.OF_ANY_ENCODING, streams_of_a_socket, what_is_none, floats, values_never_change), cases.Case, cases.arguments(__doc__).parse_args()))

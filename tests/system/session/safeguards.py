@@ -250,24 +250,15 @@ def read_only_transactions(c):
 def likely_losses_are_logged(c):
     node = ready(c)
     who = shop(Caller(node))
-    dropped, rounded = "ran DROP TABLE with foreign keys on", "is a float of at least 2^53"
+    dropped = "ran DROP TABLE with foreign keys on"
     who.sql(CASCADE, "DROP TABLE defaulting_child", "DROP TABLE defaulting")
-    stream(who).send(execute("SELECT ?, ?, ?, ?", 2 ** 53 + 1, 2.0 ** 53 - 1, 1e19, "9007199254740993"), CLOSE)
     stream(who).send(*map(execute, ("BEGIN", "DROP TABLE nulling", "ROLLBACK")), CLOSE)
     who.sql(OFF, "DROP TABLE nulling")
-    c.check(dropped not in node.log() and rounded not in node.log(), "nothing harmless is logged: " + node.log()[-1000:])
+    c.check(dropped not in node.log(), "nothing harmless is logged: " + node.log()[-1000:])
 
     stream(who).send(*map(execute, ("BEGIN", "DROP TABLE cascading", "COMMIT")), CLOSE)
     c.check(node.log_says(dropped + ", which deleted or changed 2 referencing rows"), "the drop is logged: " + node.log()[-1000:])
     c.check('(database "shop"' in node.log().partition(dropped)[2], "with its database")
-    for number, over in enumerate((stream(who), Socket(node, path=who.base + "/")), 1):
-        request = execute("SELECT ?", float(-2 ** 53 - number))
-        if isinstance(over, Socket):
-            over.hello(None)
-            over.ask(OPEN, {**request, "stream_id": OPEN["stream_id"]})
-        else:
-            over.send(request, CLOSE)
-        wait_for("the warning about a rounded integer", 60, lambda: node.log().count('database "shop" ' + rounded) == number)
 
 
 def a_drop_is_logged_once(c):

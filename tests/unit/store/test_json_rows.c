@@ -207,8 +207,8 @@ static void rows_that_fail(void **state) {
 }
 
 /* One cell of a column with a declared type, without what surrounds it. */
-static void check_cell(const char *type, bool blob_array, void (*write)(json_writer *), const char *wanted) {
-        json_writer *w = begin((json_options) { .blob_array = blob_array });
+static void check_cell_with(json_options options, const char *type, void (*write)(json_writer *), const char *wanted) {
+        json_writer *w = begin(options);
         json_rows_begin(w, &(json_column) { "c", type }, 1, (const char *const[1]) { "text" });
         json_reset_bytes(w);
         json_row(w);
@@ -217,6 +217,10 @@ static void check_cell(const char *type, bool blob_array, void (*write)(json_wri
         (void) snprintf(all, sizeof all, ",\"values\":[[%s]", wanted);
         check_bytes(w, all);
         json_writer_free(w);
+}
+
+static void check_cell(const char *type, bool blob_array, void (*write)(json_writer *), const char *wanted) {
+        check_cell_with((json_options) { .blob_array = blob_array }, type, write, wanted);
 }
 
 static void put_five(json_writer *w) { json_cell_integer(w, 5); }
@@ -233,9 +237,9 @@ static void put_null(json_writer *w) { json_cell_null(w); }
 
 static void cells_by_type(void **state) {
         (void) state;
-        check_cell("BOOLEAN", false, put_five, "true");
+        check_cell("BOOLEAN", false, put_five, "5");
         check_cell("boolean", false, put_zero, "false");
-        check_cell("boolean", false, put_negative, "false");
+        check_cell("boolean", false, put_negative, "-5");
         check_cell("boolean", false, put_real, "1.5");
         check_cell("boolean", false, put_day, "\"2024-01-02\"");
         check_cell("bool", false, put_five, "5");
@@ -243,7 +247,8 @@ static void cells_by_type(void **state) {
         check_cell("INTEGER", false, put_lowest, "-9223372036854775808");
         static const char *const times[] = { "DATE", "DateTime", "timestamp" };
         for (int i = 0; i < 3; i++) {
-                check_cell(times[i], false, put_five, "\"1970-01-01T00:00:05Z\"");
+                check_cell(times[i], false, put_five, "5");
+                check_cell(times[i], false, put_zero, "\"1970-01-01T00:00:00Z\"");
                 check_cell(times[i], false, put_1e12, "1000000000000");
                 check_cell(times[i], false, put_lowest, "-9223372036854775808");
                 check_cell(times[i], false, put_real, "1.5");
@@ -261,15 +266,22 @@ static void cells_by_type(void **state) {
                 "nvarchar(5)", "clob", "CLOB(9)",
         };
         for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-                check_cell(texts[i], false, put_blob, "\"AB\\ufffd\"");
-                check_cell(texts[i], true, put_blob, "\"AB\\ufffd\"");
+                check_cell(texts[i], false, put_blob, "[65,66,255]");
+                check_cell(texts[i], true, put_blob, "[65,66,255]");
         }
         static const char *const others[] = { "blob", "integer", "char(5)", "boolean", "jsonb", "text(5)", "", NULL };
         for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
                 check_cell(others[i], false, put_blob, "\"QUL/\"");
                 check_cell(others[i], true, put_blob, "[65,66,255]");
         }
-        check_cell("real", false, put_infinity, "null");
+        check_cell("real", false, put_infinity, "\"-Infinity\"");
+
+        const json_options before_0_8 = { .is_lossy = true };
+        check_cell_with(before_0_8, "boolean", put_five, "true");
+        check_cell_with(before_0_8, "boolean", put_negative, "false");
+        check_cell_with(before_0_8, "date", put_five, "\"1970-01-01T00:00:05Z\"");
+        check_cell_with(before_0_8, "text", put_blob, "\"AB\\ufffd\"");
+        check_cell_with(before_0_8, "real", put_infinity, "null");
 }
 
 /* Any cut between calls gives the same document. */

@@ -18,7 +18,7 @@ static void check_text(const char *in, const char *wanted) {
         size_t size = strlen(in);
         uint8_t *exact = malloc(size > 0 ? size : 1);
         memcpy(exact, in, size);
-        uint8_t *end = json_time_put_text(out, rq_bytes_of(exact, size));
+        uint8_t *end = json_time_put_text(out, rq_bytes_of(exact, size), true);
         free(exact);
         if (wanted == NULL) {
                 if (end != NULL)

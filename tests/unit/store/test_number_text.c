@@ -79,7 +79,7 @@ static void real_corners(void **state) {
                 /* powers of two whose shortest digits lie on the wide side */
                 { 0x1p-44, "5.684341886080802e-14" }, { 0x1p-24, "5.960464477539063e-8" },
                 { 0x1p89, "6.189700196426902e+26" },
-                { INFINITY, "null" }, { -INFINITY, "null" }, { NAN, "null" },
+                { INFINITY, "\"Infinity\"" }, { -INFINITY, "\"-Infinity\"" }, { NAN, "null" },
         };
         char text[JSON_REAL_ROOM + 1];
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -79,10 +79,10 @@ static void cells(void **state) {
         execute("INSERT INTO c VALUES(NULL,2460000.5,x'41','','',-9e999,'',x'')");
         check_rows("SELECT * FROM c", false,
                    "[\"boolean\",\"date\",\"datetime\",\"timestamp\",\"time\",\"real\",\"text\",\"blob\"],"
-                   "\"values\":[[true,\"2024-01-02T00:00:00Z\",\"1969-12-31T23:59:55Z\",\"2024-01-02T03:04:05Z\",5,"
-                   "1,\"A\\ufffd\",\"/wA=\"],"
-                   "[false,\"03:04:05\",\"2024-01-02T03:04:05+02:00\",1000000000000,\"03:04\",null,\"a\\u0000b\","
-                   "\"plain\"],[null,2460000.5,\"QQ==\",\"\",\"\",null,\"\",\"\"]]}");
+                   "\"values\":[[true,\"2024-01-02T00:00:00Z\",-5,\"2024-01-02T03:04:05Z\",5,"
+                   "1,[65,255],\"/wA=\"],"
+                   "[-5,\"03:04:05\",\"2024-01-02T03:04:05+02:00\",1000000000000,\"03:04\",\"Infinity\","
+                   "\"a\\u0000b\",\"plain\"],[null,2460000.5,\"QQ==\",\"\",\"\",\"-Infinity\",\"\",\"\"]]}");
         /* Only real columns convert. */
         check_rows("SELECT max(dt) FROM c WHERE typeof(dt)='integer'", false, "[\"integer\"],\"values\":[[-5]]}");
 }

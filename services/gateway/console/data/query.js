@@ -91,37 +91,26 @@ function behind(table, view, row, down) {
   return down ? [same, `${name} < ${value}`, `${name} IS NULL`] : [same, `${name} > ${value}`];
 }
 
-/** What isn't UTF-8 in a text comes as U+FFFD. Only its bytes find such a text again. @param {Cell} cell */
-const isDoubtful = (cell) => cell.type === "text" && cell.value.includes("\ufffd");
-
-/** @param {string} name */
-const bytesSql = (name) => `iif(typeof(${quoted(name)}) = 'text', hex(${quoted(name)}), NULL)`;
-
 /** The columns that a page is sorted by. @param {Table} table @param {View} [view] */
 const sortedBy = (table, view) => (view?.sort ? [...table.key, view.sort] : table.key);
 
-/** What is read of a table: its key, its columns, the bytes of the texts that it is sorted by, and how long the values are. @param {Table} table @param {View} [view] @param {number} [limit] */
+/** What is read of a table: its key, its columns, and how long the values are. @param {Table} table @param {View} [view] @param {number} [limit] */
 function selected(table, view, limit = wholeBytes(table)) {
   const whole = sortedBy(table, view), names = fieldsOf(table).map((c) => quoted(c.name));
   const values = fieldsOf(table).map((c, i) => (whole.includes(c.name) || limit === Infinity ? names[i] : `iif(octet_length(${names[i]}) > ${limit}, substr(${names[i]}, 1, ${BEGINNING}), ${names[i]})`));
   const sizes = [];
   for (let at = 0; at < names.length; at += ARGUMENTS) sizes.push(`json_array(${names.slice(at, at + ARGUMENTS).map((name) => `octet_length(${name})`).join(", ")})`);
-  return `SELECT ${[...table.key.map(quoted), ...values, ...whole.map(bytesSql), ...sizes].join(", ")} FROM ${quoted(table.name)}`;
+  return `SELECT ${[...table.key.map(quoted), ...values, ...sizes].join(", ")} FROM ${quoted(table.name)}`;
 }
 
 /** @param {Table} table @param {string} line @param {View} [view] @param {number} [limit] as for selected() @returns {Row} */
 export function rowOf(table, line, view, limit = wholeBytes(table)) {
   const all = cellsOf(line), fields = fieldsOf(table), whole = sortedBy(table, view);
-  const key = all.splice(0, table.key.length), cells = all.splice(0, fields.length), bytes = all.splice(0, whole.length);
+  const key = all.splice(0, table.key.length), cells = all.splice(0, fields.length);
   /** @type {number[]} */
   const sizes = all.flatMap((cell) => JSON.parse(cell.value));
   cells.forEach((cell, i) => {
-    const place = whole.indexOf(fields[i].name);
-    if (place < 0 && sizes[i] > limit) cell.size = sizes[i];
-    if (place >= 0 && isDoubtful(cell)) cell.bytes = bytes[place].value;
-  });
-  key.forEach((cell, i) => {
-    if (isDoubtful(cell)) cell.bytes = bytes[i].value;
+    if (!whole.includes(fields[i].name) && sizes[i] > limit) cell.size = sizes[i];
   });
   return { id: JSON.stringify([table.name, key]), key, cells, sizes };
 }
@@ -250,22 +239,20 @@ export async function readChanged(all) {
 }
 
 /** Whether a value can't be written again as it was read. @param {Cell} cell */
-export const isPartial = (cell) => cell.size !== undefined || (isDoubtful(cell) && !cell.bytes);
+export const isPartial = (cell) => cell.size !== undefined;
 
 /** The whole of a value. @param {Table} table @param {Row} row @param {number} place of its column */
 export async function readValue(table, row, place) {
   const { name } = fieldsOf(table)[place], from = `FROM ${quoted(table.name)}${where(byKey(table, row))}`;
   if (table.key.length === 0) throw new Error("This value is truncated, and its row has no key to load it by. Query it on the SQL page.");
-  let result = await read(`SELECT ${quoted(name)} ${from}`);
-  if (result.length > 0 && isDoubtful(result.cells(0)[0])) result = await read(`SELECT ${quoted(name)}, ${bytesSql(name)} ${from}`);
+  const result = await read(`SELECT ${quoted(name)} ${from}`);
   if (result.length === 0) throw new Error("This row has been deleted.");
-  const [cell, bytes] = result.cells(0);
-  return bytes?.value ? { ...cell, bytes: bytes.value } : cell;
+  return result.cells(0)[0];
 }
 
 /**
  * A condition that holds for this row alone, and only while it is as it was read. Of a value that came in part, the size and that
- * part are compared. Of text that isn't UTF-8, only the size is.
+ * part are compared.
  * @param {Table} table
  * @param {Row} row
  */
@@ -275,7 +262,7 @@ export function asItWas(table, row) {
     const cell = row.cells[i], name = quoted(c.name);
     if (c.hidden !== 0 || (table.key.includes(c.name) && (exactly === "" || cell.type !== "text"))) return [];
     const sized = `octet_length(${name}) = ${row.sizes[i]}`;
-    if (isPartial(cell)) return isDoubtful(cell) ? [sized] : [sized, `substr(${name}, 1, ${BEGINNING}) IS ${literalOf(cell)}`];
+    if (isPartial(cell)) return [sized, `substr(${name}, 1, ${BEGINNING}) IS ${literalOf(cell)}`];
     return [`${name} IS ${literalOf(cell)}${cell.type === "text" ? exactly : ""}`];
   });
   return [...byKey(table, row), ...values].join(" AND ");

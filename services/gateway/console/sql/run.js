@@ -2,9 +2,10 @@
 // shown, so a hundred thousand of them cost little (docs/http-api.md, typed).
 import { hintOf, request } from "../base/api.js";
 import { may } from "../base/session.js";
+import { blobOf, hex } from "../table/cell.js";
 
 /**
- * size: in bytes, of a value of which only the beginning is here. bytes: in hex, of a text that may not be UTF-8.
+ * size: in bytes, of a value of which only the beginning is here. bytes: in hex, of a text that isn't UTF-8.
  * @typedef {{type: string, value?: any, base64?: string, size?: number, bytes?: string}} Cell
  * references: the tables that the column's foreign keys point to.
  * @typedef {{name: string, decltype: string | null, isKey?: boolean, references?: string[]}} Column
@@ -22,7 +23,13 @@ export const tagged = (sql) => sql.replace(" ", TAG);
 export const isTagged = (sql) => sql.startsWith(TAG, sql.indexOf(" "));
 
 /** @param {string} line @returns {Cell[]} */
-export const cellsOf = (line) => JSON.parse(line.endsWith(",") ? line.slice(0, -1) : line);
+export const cellsOf = (line) => JSON.parse(line.endsWith(",") ? line.slice(0, -1) : line).map((/** @type {any} */ cell) => (cell.is_text ? textOfBytes(cell) : cell));
+
+/** Text that isn't UTF-8 comes as bytes. @param {Cell} cell @returns {Cell} */
+function textOfBytes(cell) {
+  const data = blobOf(cell);
+  return { type: "text", value: new TextDecoder("utf-8", { ignoreBOM: true }).decode(data), bytes: hex(data), base64: cell.base64 };
+}
 
 /** During an upgrade from version 0.3, errors may have only their primary code. @param {{code?: string, extended_code?: string}} failed */
 const codeOf = (failed) => failed.extended_code ?? failed.code ?? "";

@@ -13,6 +13,7 @@ const harmless = (text) => (/^[=+\-@\t\r]/.test(text) && !/^[+-][\d.]+$/.test(te
 /** @param {Cell} cell */
 function csv(cell) {
   if (cell.type === "null") return "";
+  if (cell.bytes) return `x'${cell.bytes}'`;
   if (cell.type !== "text") return literalOf(cell);
   const text = harmless(cell.value);
   return /^(|NULL|\\N)$|[",;|]|[^ -\uffff]|^\s|\s$|^'|^x'/i.test(text) ? inQuotes(text) : text;
@@ -36,7 +37,7 @@ function jsonBlob(base64) {
 /** @param {Cell} cell */
 function json(cell) {
   if (cell.type === "null") return "null";
-  if (cell.type === "blob") return jsonBlob(cell.base64 ?? "");
+  if (cell.type === "blob" || cell.bytes) return jsonBlob(cell.base64 ?? "");
   return cell.type === "text" ? JSON.stringify(cell.value) : literalOf(cell);
 }
 
