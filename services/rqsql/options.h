@@ -6,7 +6,6 @@
 #include "client/session/session.h"
 
 enum { OPTION_INPUTS_MAX = 100 };
-enum { EXIT_OPTIONS = 2 }; /* the exit status after invalid options */
 
 typedef struct options {
         bool help, version;

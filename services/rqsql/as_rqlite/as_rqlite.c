@@ -16,7 +16,6 @@
 #include "client/options/connection.h"
 #include "client/show/text.h"
 #include "interpreter/commands.h"
-#include "options.h"
 #include "terminal/terminal.h"
 
 static const char unknown_file[] = "please specify %s";

@@ -6,6 +6,8 @@
 #include "client/core/answer_tree.h"
 #include "client/session/session.h"
 
+enum { EXIT_OPTIONS = 2 }; /* the exit status after invalid options, under either name */
+
 /* Returns the exit status. */
 int as_rqlite_main(int argc, char **argv);
 
