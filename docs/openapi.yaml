@@ -2119,8 +2119,8 @@ paths:
 
         | status | meaning |
         |---|---|
-        | 200 with an `error` in `results` | A statement failed. Nothing was loaded |
-        | 400 `nothing was loaded: …` | The file is corrupt, truncated or of an unsupported format |
+        | 400 with an `error` in `results` | A statement failed. Nothing was loaded |
+        | 400 `nothing was loaded: …` | The file is corrupt, truncated or of an unsupported format, or it fails a [check](import-export.md#checks) |
         | 503 | Nothing was loaded. Possible causes: another load is running, this load was aborted, there is no leader, or a node [lacks disk space](reference/limits.md#loads-backups-changes-and-history) |
         | 504 | The file may or may not have been loaded. You can safely resend a SQLite file. For other formats, first check whether the data was loaded |
         | 500 `committed at index N, …` | The file was loaded, but the result was lost. Don't resend the file |
@@ -3516,7 +3516,7 @@ components:
     basic: {type: http, scheme: basic}
     token: {type: http, scheme: bearer, description: 'A token, a JWT, or `user:password` in base64'}
   parameters:
-    load_force: {name: force, in: query, x-rq-extension: true, description: 'Loads into a [read-only database](databases.md#read-only-databases). Needs the permission `all`', schema: {type: boolean}}
+    load_force: {name: force, in: query, x-rq-extension: true, description: 'Skips the [checks](import-export.md#checks) of foreign keys and full-text indexes. With the permission `all`, it also loads into a [read-only database](databases.md#read-only-databases)', schema: {type: boolean}}
     apply_to: {name: to, in: query, description: 'Applies only the writes up to this `index` of the branch', schema: {type: string, pattern: '^[0-9]{1,18}$'}}
     preserve_row_ids:
       name: preserve_row_ids
@@ -3737,7 +3737,7 @@ components:
       name: ask
       in: query
       schema: {type: string, enum: ['yes', 'no', numbers]}
-      description: Whether an ambiguous CSV file is rejected. `no` reads it as SQLite's shell does. `numbers` rejects only ambiguous numbers
+      description: Whether an ambiguous CSV file is rejected. `no` reads it as SQLite's shell does, and also stores text among numbers, in JSON too. `numbers` rejects only ambiguous numbers
     preview:
       name: preview
       in: query

@@ -59,7 +59,7 @@ void preformed_create(world *w) {
                 peer_seal_make_key(&members);
                 checks_add_key(w, &members.key);
         }
-        rq_assert(founding_encode(&members, &database_id, 1700000000000000, &record) >= 0);
+        rq_assert(founding_encode(&members, &database_id, 1700000000000000, RECORD_KEYS_STAY, &record) >= 0);
         for (unsigned i = 0; i < w->node_count; i++)
                 write_directory(w, w->nodes[i], &database_id, rq_buf_bytes(&record));
         plan_tick(w);

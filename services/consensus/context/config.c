@@ -85,6 +85,12 @@ static bool names_itself(const consensus_config *c) {
         return false;
 }
 
+static record_keys keys_of(const rq_config *config) {
+        if (!rq_config_is_set(config, "fk"))
+                return RECORD_KEYS_BY_DEFAULT;
+        return rq_config_bool(config, "fk") ? RECORD_KEYS_ON : RECORD_KEYS_OFF;
+}
+
 rq_err consensus_config_read(const rq_config *config, consensus_config *ret_config) {
         *ret_config = (consensus_config) {
                 .node_id = rq_config_node_id(config),
@@ -93,6 +99,7 @@ rq_err consensus_config_read(const rq_config *config, consensus_config *ret_conf
                 .raft_listen_addr = rq_config_string(config, "raft-addr"),
                 .api_addr = rq_config_api_addr(config),
                 .bootstrap_expect = (uint32_t) rq_config_int(config, "bootstrap-expect"),
+                .keys = keys_of(config),
                 .join = rq_config_string(config, "join"),
                 .offline = getenv("RQ_INTERNAL_OFFLINE") != NULL,
                 .discovers = rq_config_string(config, "disco-mode")[0] != '\0',

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "config/config.h"
+#include "record.h"
 #include "tls/tls.h"
 
 typedef struct consensus_config {
@@ -16,6 +17,7 @@ typedef struct consensus_config {
         const char *raft_listen_addr;
         const char *api_addr;      /* likewise */
         uint32_t bootstrap_expect; /* 0 or 1: an empty folder founds a cluster of this node alone */
+        record_keys keys;          /* -fk, for a cluster that this node bootstraps */
         const char *join;          /* addresses, separated by commas; "" */
         bool offline;              /* a temporary node of rqd restore: it opens no port */
         bool discovers;            /* -disco-mode: rq-discovery tells the addresses */

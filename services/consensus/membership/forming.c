@@ -12,6 +12,7 @@
 #include "membership/joining.h"
 #include "membership/unseen.h"
 #include "peer/peer_seal.h"
+#include "sql_rules.h"
 
 enum { TEXT_BYTES_MAX = 1024, PROBLEM_MS = 10000 };
 
@@ -273,13 +274,22 @@ static bool is_founder(const forming *f, membership *members) {
         return !f->o.witness && rq_uuid_equal(&first->disk_uuid, &f->o.self.disk_uuid);
 }
 
+/* An older node could not read a first record that sets foreign keys. */
+static record_keys initial_keys(const forming *f) {
+        const peer_hello *hello;
+        for (size_t cursor = 0; (hello = next_founder(f, &cursor)) != NULL;)
+                if (!sql_rules_at(hello->feature_level).loads_check_foreign_keys)
+                        return RECORD_KEYS_STAY;
+        return f->o.keys;
+}
+
 static void found(forming *f, membership *members) {
         RQ_CLEANUP(rq_buf_done) rq_buf record = {0};
         char cluster[RQ_UUID_TEXT_BYTES];
         const rq_uuid database_id = rq_uuid_random();
         if (membership_witness(members) != NULL)
                 peer_seal_make_key(members);
-        rq_err r = founding_encode(members, &database_id, rq_clock_wall_us(), &record);
+        rq_err r = founding_encode(members, &database_id, rq_clock_wall_us(), initial_keys(f), &record);
         if (r < 0)
                 (void) rq_log_error(r, "Cannot found a cluster of %u nodes", members->count);
         else

@@ -16,6 +16,7 @@
 
 #include "io/identity.h"
 #include "peer/peers.h"
+#include "record.h"
 
 typedef struct forming forming;
 
@@ -29,6 +30,7 @@ typedef struct forming_options {
         const char *dir_path;     /* borrowed */
         identity self;            /* that of the unformed folder */
         const char *raft_addr;    /* advertised; borrowed */
+        record_keys keys;
         uint32_t expect;          /* 1: the cluster is this node alone */
         const char *join;         /* host:port,host:port,...; borrowed during forming_new() */
         bool by_names;            /* the list is a directory's: it comes later, and may change */

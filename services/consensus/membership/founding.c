@@ -225,7 +225,7 @@ static rq_err encode_first_entry(const founding *f, const consensus_config *conf
                 return rq_log_error(RQ_ECONFIG, "The raft address is longer than %d bytes", MEMBERSHIP_ADDRESS_MAX);
         memcpy(self.members[0].node_id, f->identity.node_id, strlen(f->identity.node_id));
         memcpy(self.members[0].raft_addr, config->raft_addr, strlen(config->raft_addr));
-        return founding_encode(&self, &f->identity.database_id, rq_clock_wall_us(), out);
+        return founding_encode(&self, &f->identity.database_id, rq_clock_wall_us(), config->keys, out);
 }
 
 /* Writes the first entry of a log. log: it holds no entry yet, but perhaps a segment. */
@@ -352,7 +352,8 @@ bool founding_is_virgin(const founding *f) {
                founding_values_are_virgin(f->hardstate.term, f->hardstate.vote, f->log.last_index);
 }
 
-rq_err founding_encode(const membership *members, const rq_uuid *database_id, uint64_t clock_us, rq_buf *out) {
+rq_err founding_encode(const membership *members, const rq_uuid *database_id, uint64_t clock_us, record_keys keys,
+                       rq_buf *out) {
         RQ_CLEANUP(rq_buf_done) rq_buf body = {0};
         rq_err r = membership_encode(members, &body);
         if (r >= 0)
@@ -361,7 +362,7 @@ rq_err founding_encode(const membership *members, const rq_uuid *database_id, ui
                 return r;
         record_header header = {
                 .kind = RECORD_CONFIGURATION, .feature_level = record_kind_level(RECORD_CONFIGURATION), .index = 1,
-                .term = FOUNDING_TERM, .clock_us = clock_us, .database_id = *database_id,
+                .term = FOUNDING_TERM, .clock_us = clock_us, .database_id = *database_id, .flags = (uint8_t) keys,
         };
         uint8_t *to = out->data + out->size;
         record_header_encode(to, &header, rq_buf_bytes(&body));

@@ -59,7 +59,8 @@ static inline bool founding_values_are_virgin(uint64_t term, uint64_t vote, uint
 }
 
 /* Appends entry 1 of a new database with these members. Errors: RQ_EINVAL, RQ_ETOOBIG, RQ_ENOMEM. */
-rq_err founding_encode(const membership *members, const rq_uuid *database_id, uint64_t clock_us, rq_buf *out);
+rq_err founding_encode(const membership *members, const rq_uuid *database_id, uint64_t clock_us, record_keys keys,
+                       rq_buf *out);
 
 /* Errors: RQ_ECORRUPT, RQ_EVERSION: not a founding. */
 rq_err founding_decode(rq_bytes record, rq_uuid *ret_database_id, membership *ret_members);

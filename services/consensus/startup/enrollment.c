@@ -168,6 +168,7 @@ static rq_err begin_forming(struct enrollment *e) {
                 .dir_path = e->node->o.dir_path,
                 .self = e->node->identity,
                 .raft_addr = e->node->o.config.raft_addr,
+                .keys = e->node->o.config.keys,
                 .expect = expect > 0 ? expect : 1,
                 .join = e->node->o.config.join,
                 .by_names = expects_names(e->node),

@@ -464,7 +464,7 @@ static void test_one_that_missed_it_is_told_later(void **state) {
                 (void) strcpy(m->raft_addr, w->n[i].address);
                 stop(&w->n[i]);
         }
-        assert_int_equal(founding_encode(&members, &database, 5, &record), RQ_OK);
+        assert_int_equal(founding_encode(&members, &database, 5, RECORD_KEYS_STAY, &record), RQ_OK);
         /* The founder died when only it knew; it has even voted since then. */
         assert_int_equal(founding_adopt(log_io_kernel(), w->n[1].dir_fd, w->n[1].dir,
                                         &(identity) { .disk_uuid = members.members[1].disk_uuid },
@@ -565,7 +565,8 @@ static void found_twice(world *w, two_foundings *t) {
         for (int i = 0; i < 2; i++) {
                 t->ids[i] = rq_uuid_random();
                 t->ids[i].bytes[0] = (uint8_t) (i + 1); /* the first is the smaller one */
-                assert_int_equal(founding_encode(&t->members, &t->ids[i], 1000 + (uint64_t) i, &t->records[i]), RQ_OK);
+                assert_int_equal(founding_encode(&t->members, &t->ids[i], 1000 + (uint64_t) i, RECORD_KEYS_STAY,
+                                                 &t->records[i]), RQ_OK);
                 const identity self = { .disk_uuid = t->members.members[i].disk_uuid };
                 assert_int_equal(founding_adopt(log_io_kernel(), w->n[i].dir_fd, w->n[i].dir, &self,
                                                 rq_buf_bytes(&t->records[i])),
@@ -719,7 +720,7 @@ static void test_judging(void **state) {
         members.members[0] = (member) { .disk_uuid = { .bytes = { 7, 1 } }, .voter = true, .node_id = "a" };
         members.members[1] = (member) { .disk_uuid = { .bytes = { 8, 1 } }, .voter = true, .node_id = "b" };
         RQ_CLEANUP(rq_buf_done) rq_buf record = {0};
-        assert_int_equal(founding_encode(&members, &middle, 1, &record), RQ_OK);
+        assert_int_equal(founding_encode(&members, &middle, 1, RECORD_KEYS_STAY, &record), RQ_OK);
         const rq_bytes bytes = rq_buf_bytes(&record);
         identity self = { .disk_uuid = members.members[0].disk_uuid, .node_id = "a" };
         static const struct { int id; bool virgin, teller_virgin; founding_verdict want;

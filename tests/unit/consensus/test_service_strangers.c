@@ -69,7 +69,7 @@ static int set_up(void **state) {
         n2_fd = reserve_port(&n2_port, n2_address);
         const membership members = three();
         const identity self = { .disk_uuid = n1, .node_id = "n1" };
-        assert_int_equal(founding_encode(&members, &database, 5, &record), RQ_OK);
+        assert_int_equal(founding_encode(&members, &database, 5, RECORD_KEYS_STAY, &record), RQ_OK);
         assert_int_equal(identity_store(log_io_kernel(), dir_fd, &self), RQ_OK);
         assert_int_equal(founding_adopt(log_io_kernel(), dir_fd, dir, &self, rq_buf_bytes(&record)), RQ_OK);
         rq_buf_done(&record);

@@ -77,7 +77,8 @@ static void test_defaults(void **state) {
         assert_string_equal(rq_config_node_id(config), "localhost:4002");
         assert_string_equal(rq_config_http_adv_addr(config), "localhost:4001");
         assert_string_equal(rq_config_raft_adv_addr(config), "localhost:4002");
-        assert_false(rq_config_bool(config, "fk"));
+        assert_true(rq_config_bool(config, "fk"));
+        assert_false(rq_config_is_set(config, "fk"));
         assert_true(rq_config_bool(config, "raft-shutdown-stepdown"));
         assert_int_equal(rq_config_int(config, "raft-snap"), 8192);
         assert_int_equal(rq_config_int(config, "raft-snap-wal-size"), 4194304);
