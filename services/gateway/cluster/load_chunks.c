@@ -43,7 +43,7 @@ static rq_err send_message(exchange *ex, ipc_link *link, uint64_t timeout_us) {
                 message.data = rq_buf_bytes(&l->sent);
                 message.chunk.last = is_last;
                 message.chunk.ignores_read_only = l->mode == LOAD_FORCED;
-                message.chunk.as_is = (l->has_force || l->on_loaded != NULL) &&
+                message.chunk.as_is = (l->has_force || l->is_fed) &&
                                       sql_rules_at(l->gw->node.feature_level).loads_check_foreign_keys;
                 message.chunk.principal = permit_rights(ex);
                 if (l->number == 0 || is_last)

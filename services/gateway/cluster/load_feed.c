@@ -80,6 +80,7 @@ void load_begin_fed(exchange *ex, const load_feed *feed) {
                 return;
         tally_write(ex);
         ((fed_load *) l)->ask = feed->ask;
+        l->is_fed = true;
         l->nothing_done = feed->nothing_done;
         l->on_loaded = feed->on_loaded;
         l->kind = feed->on_loaded != NULL ? LOAD_DATABASE : LOAD_TEXT;

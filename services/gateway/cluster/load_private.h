@@ -28,6 +28,7 @@ struct load {
         /* Constant. */
         uint64_t database, group;
         load_mode mode;
+        bool is_fed;                /* its data comes from the gateway itself */
         bool has_force;             /* ?force, whatever the permissions */
         const char *nothing_done;
         void (*on_loaded)(exchange *ex); /* as in load_feed */

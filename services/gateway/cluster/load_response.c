@@ -9,6 +9,7 @@
 #include "json/json_seconds.h"
 #include "load_chunk.h"
 #include "request/answers.h"
+#include "request/audit.h"
 #include "request/tally.h"
 #include "request/warnings.h"
 
@@ -36,8 +37,12 @@ static void respond(load *l, rq_bytes results) {
         const bool has_failed = results.size >= strlen(failed) && memcmp(results.data, failed, strlen(failed)) == 0;
         if (has_failed)
                 tally_failure(l->client, ERROR_UNCLASSIFIED);
-        const http_head head = { .status = has_failed ? 400 : 200, .content_type = API_JSON, .served_by = true,
-                                 .error = has_failed ? code_of(results) : ERROR_NONE,
+        /* An undo reports its failure as a write does. */
+        const bool is_refusal = has_failed && !l->is_fed;
+        if (has_failed && !is_refusal)
+                audit_failure(l->client->conn);
+        const http_head head = { .status = is_refusal ? 400 : 200, .content_type = API_JSON, .served_by = true,
+                                 .error = is_refusal ? code_of(results) : ERROR_NONE,
                                  .index = l->client->op->outcome.index };
         http_answer(load_leave_client(l), &head, results, rq_bytes_of(tail, n));
 }

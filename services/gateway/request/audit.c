@@ -230,6 +230,13 @@ void audit_on_answer(void *arg, http_conn *conn, unsigned status) {
         log_request(conn, outcome);
 }
 
+/* The error's text is left out, because it may quote the client's data. */
+void audit_failure(http_conn *conn) {
+        if (http_conn_watched(conn).size > 0)
+                log_request(conn, "failed (status 200 with an error in the response)");
+        http_conn_unwatch(conn);
+}
+
 /* --- denials ---------------------------------------------------------------------------- */
 
 /* there: NULL unless the database's number is known. */

@@ -31,6 +31,8 @@ void audit_body(const exchange *ex);
 void audit_detail(const exchange *ex, const char *text);
 
 void audit_on_answer(void *arg, http_conn *conn, unsigned status); /* of http_handlers */
+/* Call before a response whose status is 200 although the request failed. */
+void audit_failure(http_conn *conn);
 
 /* These journal a denial, at a limited rate. The exchange has an identity. */
 void audit_denial(const exchange *ex, rq_bytes text);

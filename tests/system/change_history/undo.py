@@ -195,7 +195,7 @@ def keys_hold(c):
 
 
 def old_violations(c):
-    node = c.node("n1")
+    node = c.node("n1", "-fk=false")
     node.wait_ready()
     switch_on(node)
     execute(node, "CREATE TABLE p(id INTEGER PRIMARY KEY)", 'CREATE TABLE "k""s"("p""s" REFERENCES p ON DELETE CASCADE, note)',
@@ -259,7 +259,7 @@ def tables_that_were_dropped_or_replaced(c):
 
 def restored_tables(c):
     """A table that rqctl undo restores is the same table, and its rows follow the same rules."""
-    node = c.node("n1")
+    node = c.node("n1", "-fk=false")
     node.wait_ready()
 
     def undone(index):

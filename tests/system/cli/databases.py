@@ -56,7 +56,7 @@ class Tools:
 
 
 def lifecycle(c):
-    t = Tools(c, started(c))
+    t = Tools(c, started(c, "-fk=false"))
     root = Base(t.node)
     t.expect(0, t.url + "/databases/shop/", "rqctl", "database", "create", "shop", "--size-limit", "2GiB")
     loose = json.loads(t.expect(0, "", "rqctl", "database", "create", "loose", "--no-foreign-keys", "--json"))
@@ -94,7 +94,7 @@ def lifecycle(c):
 
 
 def commands_follow_the_database(c):
-    t = Tools(c, started(c))
+    t = Tools(c, started(c, "-fk=false"))
     root, shop, ctl = Base(t.node), create(t.node, "shop"), ("rqctl", "--database", "shop", "--yes")
     root.execute("CREATE TABLE child(id REFERENCES t)")
     other = create(t.node, "other")

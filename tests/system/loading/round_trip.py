@@ -140,7 +140,7 @@ def versions(path):
 
 
 def round_trips(case):
-    giver, taker = case.started(1)[0], case.started(1, ["-fk"])[0]
+    giver, taker = case.started(1, ["-fk=false"])[0], case.started(1, ["-fk"])[0]
     empty = load_backup.make_empty(case.path("empty.db"))
     shell, back, source = case.path("shell.db"), case.path("back.db"), case.path("source.db")
     for seed in range(case.args.seed, case.args.seed + case.args.count):
@@ -211,16 +211,18 @@ def values_of_the_shell(case):
     program = [os.path.join(os.path.dirname(os.path.abspath(case.args.rqd)), "rqsql"), "http://127.0.0.1:%d" % node.http_port, "-list", "-noheader"]
     once = ".once file\n.headers on\nSELECT * FROM %s;\n.headers off"
     # CSV has no types, so only columns with one are compared. JSON has no BLOBs.
-    ways = [("insert", "v", once, ".read file", "irxun"), ("csv", "v", once, ".import --csv file %s", "irxu"), ("json", "v_json", once, ".import file %s", "irxun"), ("ndjson", "v_json", once, ".import file %s", "irxun"),
-            ("list", "v", "\\copy %s to file", "\\copy %s from file", "irxu"), ("list", "v", "\\copy %s to file csv header", "\\copy %s from file csv header", "irxu")]
+    ways = [("insert", "v", once, ".read file", "irxun"), ("csv", "v", once, ".import --csv file %s ask=no", "irxu"), ("json", "v_json", once, ".import file %s ask=no", "irxun"), ("ndjson", "v_json", once, ".import file %s ask=no", "irxun"),
+            ("list", "v_typed", "\\copy %s to file", "\\copy %s from file", "irxu"), ("list", "v_typed", "\\copy %s to file csv header", "\\copy %s from file csv header", "irxu")]
     for seed in range(case.args.seed, case.args.seed + 4):
         rng = random.Random(seed)
         maker = Maker(rng, ":memory:")
         rows = [tuple(maker.value() for _ in range(5)) for _ in range(200)]
         with contextlib.closing(sqlite3.connect(case.path("values%d.db" % seed))) as db:
-            for table in ("v", "v_json"):
+            for table in ("v", "v_json", "v_typed"):
                 db.execute("CREATE TABLE %s(id INTEGER PRIMARY KEY, i INTEGER, r REAL, x TEXT, u NUMERIC, n)" % table)
-                db.executemany("INSERT INTO %s VALUES(?, ?, ?, ?, ?, ?)" % table, [(i, *(v if table == "v" or not isinstance(v, bytes) else v.hex() for v in row)) for i, row in enumerate(rows)])
+                db.executemany("INSERT INTO %s VALUES(?, ?, ?, ?, ?, ?)" % table, [(i, *(v if table != "v_json" or not isinstance(v, bytes) else v.hex() for v in row)) for i, row in enumerate(rows)])
+            for column in "iru":    # As in PostgreSQL, \copy refuses text for a numeric column.
+                db.execute(f"UPDATE v_typed SET {column} = NULL WHERE typeof({column}) = 'text'")
             db.commit()
         text = ".restore %s\n" % case.path("values%d.db" % seed)
         for i, (mode, source, write, read, columns) in enumerate(ways):

@@ -468,7 +468,9 @@ def endless_answers(c):
 
 def settings(c):
     """PRAGMAs that hold for a connection hold for a stream."""
-    s = Stream(ready(c))
+    node = ready(c)
+    node.client().request("DELETE", "/db/foreign-keys")
+    s = Stream(node)
     s.send(execute("CREATE TABLE a(id INTEGER PRIMARY KEY)"), execute("CREATE TABLE b(a REFERENCES a)"))
     c.check(s.rows("PRAGMA foreign_keys") == [["0"]], "at first")
     for sql in ("PRAGMA foreign_keys = 1", "BEGIN"):
