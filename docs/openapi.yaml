@@ -4066,7 +4066,7 @@ components:
       pattern: '^([0-9]{1,5}(ms|s|m)){1,3}$'
       examples: [1m30s, 250ms]
     Value:
-      description: An integer beyond 64 bits is a REAL. A string x'HEX' or an array of bytes is a BLOB
+      description: An integer beyond 64 bits is refused, unless it is how results write a REAL. A string x'HEX' or an array of bytes is a BLOB
       anyOf:
         - {type: [string, number, boolean, 'null']}
         - {type: array, items: {type: integer, minimum: 0, maximum: 255}}

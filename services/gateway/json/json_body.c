@@ -335,6 +335,24 @@ static rq_err read_real(json_body *b, const char *text, size_t size, double *ret
         return RQ_OK;
 }
 
+/* Whether a number without a point or an exponent is how JavaScript, Go and our results write this REAL: its fewest
+ * digits, and then zeros. Any other integer beyond 64 bits would not come back as it was sent. */
+static bool is_real_in_full(const char *text, size_t size, double real) {
+        enum { DIGITS_MAX = 21 }; /* a larger REAL has an exponent */
+        char digits[DIGITS_MAX + sizeof ".e+000"];
+        const size_t sign = text[0] == '-', length = size - sign;
+        if (length > DIGITS_MAX)
+                return false;
+        int decimals = 0;
+        do
+                (void) snprintf(digits, sizeof digits, "%.*e", decimals++, fabs(real));
+        while (strtod(digits, NULL) != fabs(real) && decimals < 17);
+        for (size_t i = 0; i < length; i++)
+                if (text[sign + i] != (i >= (size_t) decimals ? '0' : digits[i + (i > 0)]))
+                        return false;
+        return true;
+}
+
 static int put_byte(json_body *b, const char *text, size_t size) {
         int64_t v;
         if (!read_integer(text, size, &v) || v < 0 || v > 255)
@@ -362,6 +380,14 @@ static int on_number(void *arg, const char *text, size_t size) {
         if (isinf(v.real)) {
                 char problem[JSON_BODY_PROBLEM_BYTES];
                 (void) snprintf(problem, sizeof problem, "invalid number %.*s", (int) (size > 100 ? 100 : size), text);
+                return wrong(b, problem);
+        }
+        const bool is_integer = fabs(v.real) >= 0x1p63 && memchr(text, '.', size) == NULL &&
+                                memchr(text, 'e', size) == NULL && memchr(text, 'E', size) == NULL;
+        if (is_integer && !is_real_in_full(text, size, v.real)) {
+                char problem[JSON_BODY_PROBLEM_BYTES];
+                (void) snprintf(problem, sizeof problem, "the integer %.*s has more than 64 bits: send it as a string, "
+                                "or add .0 to round it to a REAL", (int) (size > 40 ? 40 : size), text);
                 return wrong(b, problem);
         }
         return put_value(b, &v);
