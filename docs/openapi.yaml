@@ -3536,7 +3536,7 @@ components:
     transaction:
       name: transaction
       in: query
-      description: 'Runs the request [atomically](sql.md#statements-and-transactions)'
+      description: 'A write request is [atomic](sql.md#statements-and-transactions) by default. `false` runs its statements independently. `true` makes it one transaction, whose results end at the first error'
       schema: {type: boolean}
     associative:
       name: associative
@@ -4002,7 +4002,7 @@ components:
         SQLITE_NOLFS, SQLITE_AUTH, SQLITE_RANGE, SQLITE_NOTADB,
         DATABASE_DAMAGED, DATABASE_EXISTS, DATABASE_FULL, NO_DATABASE, TOO_MANY_DATABASES,
         NO_OTHER_VOTER, UNCLASSIFIED, QUERY_TIMEOUT, READ_MEMORY_EXCEEDED, RESULT_TOO_LARGE,
-        STEP_BUDGET_EXCEEDED, TRANSACTION_LEFT_OPEN, WRITE_IN_QUERY, WRITE_TOO_LARGE, DISK_FULL, LEADER_CHANGED, LOAD_ABORTED, NO_LEADER, OVERLOADED,
+        ROLLED_BACK, STEP_BUDGET_EXCEEDED, TRANSACTION_LEFT_OPEN, WRITE_IN_QUERY, WRITE_TOO_LARGE, DISK_FULL, LEADER_CHANGED, LOAD_ABORTED, NO_LEADER, OVERLOADED,
         RATE_LIMITED, STALE_READ, STALE_RIGHTS, STOPPING, TIMEOUT, TRANSACTION_CONFLICT, UNAVAILABLE, UPGRADE_PENDING, CANCELED, CONFLICT, FORBIDDEN,
         GONE, INVALID_REQUEST, KEY_OF_OTHER_USER, METHOD_NOT_ALLOWED, NOT_COMMITTED, NOT_FOUND, NO_TRANSACTION,
         READ_ONLY, REQUEST_TOO_LARGE, SESSION_EXPIRED, UNAUTHORIZED, UNSUPPORTED, WRITE_SKIPPED, WRONG_EPOCH, WRONG_NODE, INTERNAL,
@@ -4011,6 +4011,7 @@ components:
         QUERY_TIMEOUT: the query exceeded `db_timeout`
         READ_MEMORY_EXCEEDED: a read exceeded the memory that `-max-read-memory` allows
         RESULT_TOO_LARGE: the result exceeded `-max-answer-rows` or `-max-answer-size`
+        ROLLED_BACK: 'this statement was undone or not run, because another one of its [request](sql.md#statements-and-transactions) failed'
         STEP_BUDGET_EXCEEDED: the write exceeded `-write-step-budget`
         TRANSACTION_LEFT_OPEN: 'a `BEGIN` had no `COMMIT`, so the transaction was rolled back'
         UNCLASSIFIED: an older version recorded the error without a code

@@ -68,6 +68,7 @@ typedef enum error_effect {
         X(QUERY_TIMEOUT, STATEMENT)                                                                                    \
         X(READ_MEMORY_EXCEEDED, STATEMENT)                                                                             \
         X(RESULT_TOO_LARGE, STATEMENT)                                                                                 \
+        X(ROLLED_BACK, STATEMENT)                                                                                      \
         X(STEP_BUDGET_EXCEEDED, STATEMENT)                                                                             \
         X(TRANSACTION_LEFT_OPEN, STATEMENT)                                                                            \
         X(UNCLASSIFIED, STATEMENT)                                                                                     \

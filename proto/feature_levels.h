@@ -32,7 +32,6 @@ enum {
         REPAIR_LEVEL           = 8, /* a store repairs one database from any other member's store */
         MOVE_LEVEL             = 8, /* one database's users can be added from an archive, and restored users keep ids */
         INDEX_JUMP_LEVEL       = 8, /* a record can skip indexes (index_jump.h) */
-        LEASE_LEVEL            = 9, /* followers honor the lease that the leader announces, also after a refusal */
 
         /* From each of these levels on, SQL follows the rules of that version. Below it, an entry has the outcome
          * that the previous version gave it, as that version's nodes and logs require. */

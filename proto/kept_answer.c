@@ -19,9 +19,15 @@ rq_bytes kept_fence_key(uint8_t room[static KEPT_KEY_BYTES_MAX], rq_bytes key, u
         return rq_bytes_of(room, size + KEPT_FENCE_SUFFIX_BYTES);
 }
 
+static size_t size_of_before(rq_bytes before) { return before.size == 0 ? 0 : HEAD_BYTES + before.size; }
+
+bool kept_answer_fits(rq_bytes before, rq_bytes answer) {
+        return size_of_before(before) + answer.size <= KEPT_ANSWER_BYTES_MAX;
+}
+
 rq_err kept_answer_join(rq_buf *out, key_use use, rq_bytes before, rq_bytes answer) {
         uint8_t head[HEAD_BYTES] = { HAS_BEFORE }, used[USE_BYTES] = { HAS_USE };
-        const size_t size = before.size == 0 ? 0 : HEAD_BYTES + before.size;
+        const size_t size = size_of_before(before);
         key_use_encode(used + 1, use);
         rq_err r = key_use_is_empty(use) ? RQ_OK : rq_buf_append(out, used, sizeof used);
         if (r < 0 || size > KEPT_ANSWER_BYTES_MAX)
@@ -32,7 +38,7 @@ rq_err kept_answer_join(rq_buf *out, key_use use, rq_bytes before, rq_bytes answ
         }
         if (r >= 0 && size > 0)
                 r = rq_buf_append_bytes(out, before);
-        return r < 0 || answer.size > KEPT_ANSWER_BYTES_MAX - size ? r : rq_buf_append_bytes(out, answer);
+        return r < 0 || !kept_answer_fits(before, answer) ? r : rq_buf_append_bytes(out, answer);
 }
 
 void kept_answer_split(rq_bytes kept, rq_bytes *ret_before, rq_bytes *ret_answer) {

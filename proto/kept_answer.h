@@ -46,4 +46,7 @@ key_use kept_answer_use(rq_bytes kept);
 /* Both are borrowed from `kept`. */
 void kept_answer_split(rq_bytes kept, rq_bytes *ret_before, rq_bytes *ret_answer);
 
+/* Whether kept_answer_join() keeps the answer. */
+bool kept_answer_fits(rq_bytes before, rq_bytes answer);
+
 #endif

@@ -12,6 +12,7 @@
 #include "cluster/leader_wait.h"
 #include "cluster/queue.h"
 #include "core/sql_hint.h"
+#include "json/json_results.h"
 #include "json/json_seconds.h"
 #include "json/json_writer.h"
 #include "messages/statement.h"
@@ -45,12 +46,13 @@ static void begin(exchange *ex) {
 static bool is_queued(const exchange *ex) { return is_of(ex, &execute_endpoint) && ex->params.queue; }
 
 static void refuse_pragma(exchange *ex) {
-        static const char plain[] = "{\"results\":[],\"error\":\"disallowed pragma\",\"code\":\"SQLITE_AUTH\"}";
-        static const char pretty[] =
-                "{\n    \"results\": [],\n    \"error\": \"disallowed pragma\",\n    \"code\": \"SQLITE_AUTH\"\n}";
+        static const char plain[] = "{\"results\":[{\"error\":\"disallowed pragma\",\"code\":\"SQLITE_AUTH\"}],"
+                                    "\"error\":\"disallowed pragma\",\"code\":\"SQLITE_AUTH\"}";
+        RQ_CLEANUP(rq_buf_done) rq_buf pretty = {0};
         const http_head head = { .status = 200, .error = ERROR_SQLITE_AUTH, .content_type = API_JSON };
         tally_failure(ex, head.error);
-        api_respond(ex, &head, rq_bytes_text(ex->params.pretty ? pretty : plain), (rq_bytes) {0});
+        const bool is_pretty = ex->params.pretty && json_indent(&pretty, rq_bytes_text(plain)) >= 0;
+        api_respond(ex, &head, is_pretty ? rq_buf_bytes(&pretty) : rq_bytes_text(plain), (rq_bytes) {0});
 }
 
 /* Takes the statements of a complete body. False: the request was answered. */
@@ -306,8 +308,20 @@ static void start_query(exchange *ex) {
                 serve(ex);
 }
 
-static void complete_execute(exchange *ex) { prepare(ex, start_execute); }
-static void complete_request(exchange *ex) { prepare(ex, start_request); }
+/* A write is atomic unless its client has chosen otherwise. */
+static void prepare_write(exchange *ex, void (*next)(exchange *ex)) {
+        params *p = &ex->params;
+        const bool is_off = params_is_off(p, PARAM_TRANSACTION) || params_is_off(p, PARAM_ATOMIC);
+        if (is_off && (p->transaction || p->atomic)) {
+                api_refuse_invalid(ex, "transaction and atomic contradict each other: give only one of them");
+                return;
+        }
+        p->atomic = !is_off && !p->transaction;
+        prepare(ex, next);
+}
+
+static void complete_execute(exchange *ex) { prepare_write(ex, start_execute); }
+static void complete_request(exchange *ex) { prepare_write(ex, start_request); }
 
 static void complete_query(exchange *ex) {
         if (check_form(ex))

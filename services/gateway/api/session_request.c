@@ -80,6 +80,10 @@ static void start_step(session_request *r, const step_plan *step) {
                 refuse_all(r, 400, client->key.attempt != 0 ? ERROR_UNSUPPORTED : ERROR_INVALID_REQUEST,
                            "an Idempotency-Key is for a whole write: send BEGIN, the statements and COMMIT in one "
                            "request");
+        } else if (r->work.has_failed && !step->open) {
+                if (step->sql.size > 0)
+                        session_refuse(&r->work, SESSION_NOT_RUN_TEXT, ERROR_ROLLED_BACK);
+                r->at = r->next;
         } else if (step->only_rollback && !step->is_rollback) {
                 session_refuse(&r->work, "not done: the answers before it are larger than 64 MiB together",
                                ERROR_SQLITE_TOOBIG);
@@ -177,6 +181,9 @@ static void on_result(session_work *work, const session_result *result) {
                 r->index = result->call->index;
                 r->via_log = result->call->via_log;
         }
+        const bool has_failed = result->refusal != NULL ||
+                                (result->call != NULL && result->call->fields.error != ERROR_NONE);
+        work->has_failed |= has_failed && work->client->params.atomic;
         r->at = r->next;
         work->no_memory |= e < 0;
 }

@@ -126,7 +126,7 @@ static inline message_entry entry_of(const exchange *ex, uint64_t left_us) {
                 .timeout_us = before_ours_us(left_us),
                 .step_budget = gw->config->write_step_budget,
                 .statements = rq_buf_bytes(&request->statements),
-                .transaction = ex->params.transaction,
+                .scope = params_scope(&ex->params),
                 .request_mode = request->request_mode,
                 .render = render_of(ex),
                 .more = rq_buf_bytes(&request->more),
@@ -194,7 +194,7 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us, bool is_
         const params *p = &ex->params;
         message_query query = {
                 .statements = rq_buf_bytes(&request->statements),
-                .transaction = p->transaction,
+                .scope = params_scope(p),
                 .request_mode = request->request_mode,
                 .render = render_of(ex),
                 .db_timeout_us = positive_us(p->db_timeout_ns),

@@ -121,7 +121,7 @@ static rq_err admit(queue_state *q, exchange *ex) {
         rq_err r = rq_buf_append_bytes(&own_key, key);
         if (r >= 0)
                 r = write_queue_add(&q->writes, &operation_prepare(ex)->statements, ex->op->request.statement_count,
-                                    ex->params.transaction, rq_clock_mono_us(), &w);
+                                    params_scope(&ex->params), rq_clock_mono_us(), &w);
         if (r < 0)
                 return r;
         if (ex->op->passed_trial) /* the next trial waits for it */
@@ -192,7 +192,7 @@ void queue_accept(exchange *ex) {
         }
         tally_write(ex);
         ex->facts.is_above_limit = ex->facts.is_above_limit && may_grow(rq_buf_bytes(&ex->op->request.statements));
-        ex->params.transaction |= gw->config->queue_tx;
+        ex->params.transaction |= gw->config->queue_tx && ex->params.atomic;
         queue_state *q = queue_find_or_add(gw, ex->params.database);
         gw->metrics.http.queued_executions++;
         gw->metrics.http.queued_executions_wait += ex->params.wait;

@@ -167,7 +167,7 @@ static rq_err fill_batch(const queue_state *q, exchange *ex) {
                 ex->is_unchecked |= w->is_unchecked;
                 if (w->identity != NULL && (r = identity_update_rights(w->identity, w->rights)) < 0)
                         break;
-                r = message_put_group(&operation_prepare(ex)->more, w->statement_count, w->transaction, &key,
+                r = message_put_group(&operation_prepare(ex)->more, w->statement_count, w->scope, &key,
                                       w->identity != NULL ? rq_buf_bytes(&w->rights->encoded) : (rq_bytes) {0});
                 if (r >= 0)
                         r = rq_buf_append_bytes(&operation_prepare(ex)->statements, rq_buf_bytes(&w->statements));

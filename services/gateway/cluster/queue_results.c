@@ -74,7 +74,7 @@ bool queue_flush_before(exchange *ex, uint64_t patience_us, void (*go_on)(exchan
                 queued_write *w;
                 rq_buf nothing = {0};
                 if (write_queue_empty(&q->writes) ||
-                    write_queue_add(&q->writes, &nothing, 0, false, rq_clock_mono_us(), &w) < 0)
+                    write_queue_add(&q->writes, &nothing, 0, SCOPE_STATEMENT, rq_clock_mono_us(), &w) < 0)
                         continue;
                 w->waiter = ex->id;
                 ex->op->flushes_left++;

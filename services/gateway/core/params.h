@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "core/consistency.h"
+#include "core/request_scope.h"
 
 /* In the order in which invalid values are reported, which is rqlite's. */
 typedef enum param_id {
@@ -72,6 +73,10 @@ bool params_is_off(const params *p, param_id flag);
 
 /* For a read outside of a transaction: takes `level` and `freshness` from read_default, unless they are given. */
 void params_use_read_default(params *p);
+
+static inline request_scope params_scope(const params *p) {
+        return p->transaction ? SCOPE_TRANSACTION : p->atomic ? SCOPE_ATOMIC : SCOPE_STATEMENT;
+}
 
 /* How long the Idempotency-Key is to be known, in seconds; 0: as long as others. */
 uint32_t params_key_seconds(const params *p);

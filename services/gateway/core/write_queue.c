@@ -37,14 +37,14 @@ bool write_queue_has_room(const write_queue *q, size_t bytes) {
         return q->count < q->limits.count_max && (q->bytes == 0 || q->bytes + bytes <= q->limits.bytes_max);
 }
 
-rq_err write_queue_add(write_queue *q, rq_buf *take_statements, uint32_t statement_count, bool transaction,
+rq_err write_queue_add(write_queue *q, rq_buf *take_statements, uint32_t statement_count, request_scope scope,
                        uint64_t now_us, queued_write **ret_write) {
         queued_write *w = malloc(sizeof *w);
         if (w == NULL)
                 return RQ_ENOMEM;
         *w = (queued_write) {
                 .sequence = q->next_sequence++, .queued_us = now_us, .statements = *take_statements,
-                .statement_count = statement_count, .transaction = transaction,
+                .statement_count = statement_count, .scope = scope,
         };
         *take_statements = (rq_buf) {0};
         rq_list_append(&q->waiting, &w->node);

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/list.h"
+#include "core/request_scope.h"
 #include "key_use.h"
 
 typedef struct write_queue_limits {
@@ -28,7 +29,7 @@ typedef struct queued_write {
         uint32_t keep_s;         /* how long that is known; 0: as long as others */
         key_use use;             /* of the key */
         uint32_t statement_count; /* 0: it is a mark; whoever waits for it waits for all writes before it */
-        bool transaction;
+        request_scope scope;
         bool in_doubt;           /* the caller's: an earlier attempt may have been committed */
         bool is_unchecked;       /* the caller's, like the two that follow */
         struct identity *identity;
@@ -57,7 +58,7 @@ bool write_queue_has_room(const write_queue *q, size_t bytes);
 
 /* Adds a write at the end. The caller has made sure that there is room. Takes *take_statements. The
  * write is borrowed until its batch ends. Errors: RQ_ENOMEM. */
-rq_err write_queue_add(write_queue *q, rq_buf *take_statements, uint32_t statement_count, bool transaction,
+rq_err write_queue_add(write_queue *q, rq_buf *take_statements, uint32_t statement_count, request_scope scope,
                        uint64_t now_us, queued_write **ret_write);
 
 /* The writes that are there now don't wait for more any longer. */

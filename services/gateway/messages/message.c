@@ -86,13 +86,13 @@ static rq_err put_bytes(rq_buf *out, uint32_t field, rq_bytes bytes) {
         return r;
 }
 
-/* SqlGroup: statements 1, transaction 2, key 3, keep_s 4, user 5, request 6, principal 7. */
-rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction, const message_key *k,
+/* SqlGroup: statements 1, transaction 2, key 3, keep_s 4, user 5, request 6, principal 7, atomic 8. */
+rq_err message_put_group(rq_buf *out, uint32_t statement_count, request_scope scope, const message_key *k,
                          rq_bytes rights) {
         uint8_t head[4 * WIRE_VARINT_BYTES_MAX], numbers[5 * (1 + WIRE_VARINT_BYTES_MAX)], *p = numbers;
         const rq_bytes key = k->key;
         p = wire_put_number(p, 1, statement_count);
-        p = wire_put_number(p, 2, transaction);
+        p = wire_put_number(p, scope == SCOPE_ATOMIC ? 8 : 2, scope != SCOPE_STATEMENT);
         p = wire_put_number(p, 4, k->keep_s);
         p = wire_put_number(p, 5, k->use.user);
         p = wire_put_number(p, 6, k->use.request);
@@ -140,7 +140,7 @@ static inline size_t entry_room(const message_entry *e) {
 }
 
 /* SqlEntry: origin 1, principal 4, statements 16, transaction 17, mode 18, render 19, session 23, error_codes 26,
- * user 28. */
+ * user 28, atomic 29. */
 static inline uint8_t *put_entry(uint8_t *p, const message_entry *e) {
         const bool more_first = session_is_of(e->more);
         if (more_first)
@@ -148,11 +148,12 @@ static inline uint8_t *put_entry(uint8_t *p, const message_entry *e) {
         p = put_session(p, 23, e->session);
         p = put_origin(p, e);
         p = statements_copy(p, e->statements, STATEMENTS_OF_ENTRY);
-        p = wire_put_number(p, 17, e->transaction);
+        p = wire_put_number(p, 17, e->scope == SCOPE_TRANSACTION);
         p = wire_put_number(p, 18, e->request_mode);
         p = put_render(p, 19, &e->render);
         p = wire_put_number(p, 26, true);
         p = wire_put_number(p, 28, e->user);
+        p = wire_put_number(p, 29, e->scope == SCOPE_ATOMIC);
         if (e->more.size > 0 && !more_first)
                 p = (uint8_t *) memcpy(p, e->more.data, e->more.size) + e->more.size;
         return wire_put_bytes(p, 4, e->rights.data, e->rights.size); /* last: it replaces that of a prepared commit */
@@ -303,7 +304,7 @@ static Rq__Request__Kind kind_of(const message_query *q) {
 static uint8_t *put_query(uint8_t *p, const message_query *q) {
         const Rq__Request__Kind kind = kind_of(q);
         p = statements_copy(p, q->statements, STATEMENTS_OF_QUERY);
-        p = wire_put_number(p, 2, q->transaction);
+        p = wire_put_number(p, 2, q->scope == SCOPE_TRANSACTION);
         p = put_render(p, 3, &q->render);
         p = wire_put_number(p, 4, q->db_timeout_us);
         p = wire_put_number(p, 5, q->request_mode);
@@ -327,6 +328,7 @@ static uint8_t *put_query(uint8_t *p, const message_query *q) {
         if (kind == RQ__REQUEST__KIND__BRANCH_OPERATION)
                 p = put_pair(p, 24, q->branch_step, q->branch_step_budget);
         p = wire_put_number(p, 31, q->in_read_transaction); /* never with 25 or 30 */
+        p = wire_put_number(p, 33, q->scope == SCOPE_ATOMIC); /* likewise */
         if (kind == RQ__REQUEST__KIND__CATALOG)
                 return wire_put_message(p, 30, q->export);
         return q->export.size > 0 && kind != RQ__REQUEST__KIND__BRANCH_OPERATION

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/rng.h"
+#include "core/request_scope.h"
 #include "ipc/ipc_link.h"
 #include "load_chunk.h"
 #include "result.h"
@@ -23,7 +24,8 @@ typedef struct message_entry {     /* PROPOSE with a SqlEntry */
         rq_bytes node, disk_uuid;
         uint64_t timeout_us, step_budget;
         rq_bytes statements;       /* a run of messages/statement.h */
-        bool transaction, request_mode;
+        request_scope scope;
+        bool request_mode;
         bool passed_trial;         /* of the Propose */
         message_render render;
         /* More fields of the SqlEntry, as they are: those of message_put_group(), or a transaction.
@@ -54,7 +56,7 @@ typedef struct message_key {
 
 /* Appends a SqlGroup of an entry: so many of its statements are one client's request. key, rights: empty: none.
  * Errors: RQ_ENOMEM. */
-rq_err message_put_group(rq_buf *out, uint32_t statement_count, bool transaction, const message_key *key,
+rq_err message_put_group(rq_buf *out, uint32_t statement_count, request_scope scope, const message_key *key,
                          rq_bytes rights);
 
 /* A step of a transaction that the store keeps open (Interactive). */
@@ -85,7 +87,8 @@ typedef enum message_wait {
 
 typedef struct message_query {     /* the Request of READ and QUERY */
         rq_bytes statements;
-        bool transaction, request_mode;
+        request_scope scope;
+        bool request_mode;
         message_render render;
         uint64_t db_timeout_us, min_index, credit_bytes, timeout_us, max_rows, max_bytes;
         uint64_t freshness_us;     /* READ only; 0: none */

@@ -405,6 +405,10 @@ static void dispatch(session_work *w, session_event command, call c, bool with_s
                 [DO_ROLLBACK] = CALL_ROLLBACK,  [DO_RESOLVE] = CALL_RESOLVE,
         };
         session *s = w->session;
+        if (w->has_failed && command == ON_COMMIT) {
+                session_refuse(w, SESSION_NOT_RUN_TEXT ". The transaction is still open", ERROR_ROLLED_BACK);
+                return;
+        }
         if (!w->client->may_write && (command == ON_COMMIT || command == ON_ROLLBACK))
                 (void) session_fire(s, ON_READ_ONLY);
         const session_action action = session_fire(s, command);

@@ -63,18 +63,14 @@ static void explain(migration_job *m, migration_step step, const json_value *res
         if (o->file != NULL && (step.offset != SIZE_MAX || is_deferred))
                 o->line = migration_line_at(rq_buf_bytes(step.kind == STEP_CHECK ? &o->file->text.checks
                                                                                  : &o->file->text.up), step.offset);
-        if (is_deferred)
+        if (is_deferred && strchr(job->error.text, ':') == NULL) /* the error of a DROP TABLE has its own details */
                 (void) fleet_fail(job, job->error.code, "a deferred foreign key is violated at the end of the file");
         if (m->row_count == 0 && m->has_schema && strstr(job->error.text, "already exists") != NULL)
                 (void) fleet_fail(job, job->error.code, "%s. --baseline adopts an existing schema", job->error.text);
         if (!migration_assertion_failed(step, document_text(result, "error"), &table))
                 return;
         rq_assert(o->file != NULL || step.kind == STEP_IS_NEXT);
-        if (step.kind == STEP_NO_CHILDREN)
-                (void) fleet_fail(job, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY, "DROP TABLE would delete or change rows of "
-                                  "%.*s. To keep them, put PRAGMA foreign_keys=OFF before it, or pass "
-                                  "--no-foreign-keys; otherwise DELETE the rows first", TEXT_OF(table));
-        else if (step.kind == STEP_NO_DANGLING)
+        if (step.kind == STEP_NO_DANGLING)
                 (void) fleet_fail(job, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY, "a foreign key of %.*s would name a dropped "
                                   "table. To rebuild a table, drop the old one, and then rename the new one. If a "
                                   "later file repairs the key, pass --allow %s", TEXT_OF(table), o->file->record.name);

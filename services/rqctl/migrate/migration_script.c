@@ -25,7 +25,6 @@ typedef struct builder {
         const migration_rules *rules;
         size_t offset;         /* of the current statement, or of the problem */
         size_t begin_offset;   /* of the file's open BEGIN, or SIZE_MAX */
-        bool enforces, defers; /* foreign keys, at the current statement */
         bool holds_keys_off;   /* until the file ends */
         bool has_control;      /* a BEGIN or COMMIT */
         bool leaves_wrapper;   /* the first of these is a COMMIT, of the transaction that sqlx begins for a file */
@@ -63,33 +62,6 @@ __attribute__((format(printf, 3, 4))) static void add_sql(builder *b, step_kind 
 static const char *quote(builder *b, rq_bytes text, rq_buf *literal) {
         b->error = b->error ?: value_append_quoted(literal, text, '\'') ?: rq_buf_append(literal, "", 1);
         return b->error < 0 ? "" : (const char *) literal->data;
-}
-
-static void set_foreign_keys(builder *b, bool on) {
-        add_sql(b, STEP_OWN, "PRAGMA foreign_keys = %s", on ? "ON" : "OFF");
-        b->enforces = on;
-}
-
-/* Tries the DROP TABLE without foreign key actions. The orphans are then the rows that the actions would change. */
-static void add_drop_check(builder *b, rq_bytes sql, rq_bytes table) {
-        RQ_CLEANUP(rq_buf_done) rq_buf name = {0};
-        add_sql(b, STEP_OWN, "SAVEPOINT rq_drop");
-        /* foreign_keys cannot change while violations are deferred. This forgets them until the ROLLBACK TO. */
-        add_sql(b, STEP_OWN, "PRAGMA defer_foreign_keys = ON");
-        add_sql(b, STEP_OWN, "PRAGMA defer_foreign_keys = OFF");
-        set_foreign_keys(b, false);
-        add(b, STEP_OF_FILE, sql);
-        set_foreign_keys(b, true);
-        add_sql(b, STEP_NO_CHILDREN,
-                "WITH child AS MATERIALIZED (SELECT DISTINCT t.name, k.id FROM main.sqlite_schema AS t, "
-                "pragma_foreign_key_list(t.name, 'main') AS k WHERE t.type = 'table' AND k.\"table\" = %s COLLATE "
-                "NOCASE AND k.on_delete IN ('CASCADE', 'SET NULL', 'SET DEFAULT')) " FAIL_WITH("child.name")
-                "FROM child CROSS JOIN pragma_foreign_key_check(child.name, 'main') AS v WHERE v.fkid = child.id",
-                quote(b, table, &name));
-        add_sql(b, STEP_OWN, "ROLLBACK TO rq_drop");
-        add_sql(b, STEP_OWN, "RELEASE rq_drop");
-        if (b->defers)
-                add_sql(b, STEP_OWN, "PRAGMA defer_foreign_keys = ON");
 }
 
 /* A rebuild that renames the old table first takes its children's foreign keys along, and then drops their parent. */
@@ -144,7 +116,6 @@ static const char *add_pragma(builder *b, rq_bytes sql) {
                 if (is_keys && b->holds_keys_off)
                         return NULL;
                 b->holds_keys_off |= is_keys && !on && b->rules->keeps_keys_off;
-                *(is_keys ? &b->enforces : &b->defers) = on;
                 /* Nodes before version 0.7 read some numbers differently. */
                 add_sql(b, STEP_OF_FILE, "PRAGMA %sforeign_keys = %s", is_keys ? "" : "defer_", on ? "ON" : "OFF");
         } else if (sql_word_is(pragma.name, "query_only")) {
@@ -195,8 +166,6 @@ static const char *add_statement(builder *b, rq_bytes sql) {
                 b->error = b->error ?: rq_buf_printf(&b->dropped, ",%s", literal);
                 b->dropped_offset = b->offset;
         }
-        if (drops && b->enforces)
-                add_drop_check(b, sql, rq_buf_bytes(&table));
         add(b, STEP_OF_FILE, sql);
         return NULL;
 }
@@ -232,7 +201,7 @@ static const char *add_statements(builder *b, rq_bytes text, const char *(*add_o
 static const char *add_text(builder *b, const migration_text *text, bool enforces) {
         b->offset = b->begin_offset = SIZE_MAX;
         /* Also exempts the file from a guard against cascades (docs/internals/sessions.md#cascade-guard). */
-        set_foreign_keys(b, enforces);
+        add_sql(b, STEP_OWN, "PRAGMA foreign_keys = %s", enforces ? "ON" : "OFF");
         return add_statements(b, rq_buf_bytes(&text->checks), add_check)
                 ?: add_statements(b, rq_buf_bytes(&text->up), add_statement);
 }

@@ -17,7 +17,6 @@ typedef enum step_kind {
         /* Assertions: */
         STEP_IS_NEXT,       /* rq_migrations has no new rows */
         STEP_CHECK,         /* a query of the file's checks is true */
-        STEP_NO_CHILDREN,   /* DROP TABLE changes no child rows */
         STEP_NO_VIOLATIONS, /* PRAGMA foreign_key_check finds nothing */
         STEP_NO_DANGLING,   /* no foreign key names a table that was dropped after a rename */
 } step_kind;

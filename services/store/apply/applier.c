@@ -508,7 +508,6 @@ static void take_initial_keys(const applier *a, const record *rec, batch *b) {
  * Keeps its result. RQ_ECANCELED: a statement has ended the transaction, so the record must run alone. */
 static rq_err apply_record(applier *a, const record *rec, batch *b) {
         entry_outcome outcome = {0};
-        a->entry.dropped_row_count = 0;
         rq_err r = entry_set_level(&a->entry, level_of(rec, &b->next));
         if (record_is_marker(&rec->header)) {
                 outcome.hash = marker_outcome(&rec->header);
@@ -548,7 +547,6 @@ static rq_err apply_record(applier *a, const record *rec, batch *b) {
                 r = applier_check_budget(a, rec, b);
         if (r < 0)
                 return r;
-        applier_log_dropped_rows(a, rec);
         entry_ended(&a->entry);
         if (outcome.has_result) {
                 r = apply_output_add(b->out, &outcome.result);

@@ -23,15 +23,3 @@ void applier_log_write(applier *a, const record *rec, int priority, const char *
         rq_log_write(priority, fields.list, "The write at index %" PRIu64 " %s (database \"%s\"%s): %s",
                      rec->header.index, what, name, by, about.shape[0] != '\0' ? about.shape : "a load");
 }
-
-void applier_log_dropped_rows(applier *a, const record *rec) {
-        const uint64_t count = a->entry.dropped_row_count;
-        char what[192];
-        if (count == 0 || rec->header.index <= a->warned_drop_index)
-                return;
-        a->warned_drop_index = rec->header.index;
-        (void) snprintf(what, sizeof what, "ran DROP TABLE with foreign keys on, which deleted or changed %" PRIu64
-                        " referencing row%s. To rebuild a table, turn foreign keys off first", count,
-                        count == 1 ? "" : "s");
-        applier_log_write(a, rec, LOG_WARNING, RQ_MSG_DROP_CASCADED, what);
-}

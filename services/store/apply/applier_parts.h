@@ -26,7 +26,6 @@ struct applier {
         obstacle obstacle;
         uint64_t unexplained_index; /* an entry that failed as if the machine was broken (sql_outcome.h); 0: none did */
         size_t alone_count;         /* so many entries get a transaction each: one of them has met a damaged page */
-        uint64_t warned_drop_index; /* the last entry that got a warning for its DROP TABLE; an entry may run twice */
         uint64_t full_index;        /* the next entry, if the last try of it met a full disk; else 0 */
         struct {
                 uint64_t index;     /* the next entry, which needs more disk than there is; 0: it doesn't */
@@ -99,8 +98,6 @@ db_verify_rules applier_rules_of_files(applier *a);
 
 /* Logs what has become of a write, with its database, its user and its statement. event: an RQ_MSG_. */
 void applier_log_write(applier *a, const record *rec, int priority, const char *event, const char *what);
-/* After an entry has run: warns if its DROP TABLE has cascaded, which is rarely intended. */
-void applier_log_dropped_rows(applier *a, const record *rec);
 
 /* Around each attempt at a batch, which the records begin. Other databases keep their history meanwhile
  * (disk/room_loan.h), and a database with a size limit leaves them some free space. */

@@ -19,7 +19,7 @@
 #include "sqlite/stmt_rows.h"
 #include "sqlite/temporary_image.h"
 
-enum { CACHE_KIBIBYTES = 2048, FLUSH_BYTES = 32 * 1024 };
+enum { CACHE_KIBIBYTES = 2048, FLUSH_BYTES = 32 * 1024, HELD_BYTES_MAX = 64 * 1024 * 1024 };
 enum { TEMPORARY_EXTRA_BYTES = 32 * 1024 * 1024 }; /* a session's temporary tables, and their journal */
 
 static const char *const header_pragmas[] = { "PRAGMA user_version", "PRAGMA application_id" };
@@ -219,6 +219,10 @@ static bool flush(void *arg, json_writer *w) {
         if ((q->max_rows > 0 && b->rows > q->max_rows) ||
             (q->max_bytes > 0 && b->bytes_sent + bytes.size > q->max_bytes)) {
                 b->problem = "the answer is larger than -max-answer-rows and -max-answer-size allow: use LIMIT";
+        } else if (b->run.is_atomic && b->run.count > 1) { /* an error would replace the results so far */
+                if (bytes.size > HELD_BYTES_MAX)
+                        b->problem = "the results of an atomic request on a branch are larger than 64 MiB: use LIMIT, "
+                                     "or send the queries to /db/query";
         } else if (bytes.size >= FLUSH_BYTES) {
                 b->bytes_sent += bytes.size;
                 b->gave_up = !b->send(b->send_arg, 0, bytes);
@@ -279,7 +283,7 @@ static const char *run(branch *b, const Rq__Request *query, uint64_t seed, bool 
                                  .counting = is_trial ? COUNT_REPEAT : COUNT_ALL,
                                  .spill_fd = -1, .index = b->index, .count = query->n_statements,
                                  .transaction = query->transaction, .no_writes = write_refusal_of(query),
-                                 .user = request_user(query) };
+                                 .asks_atomic = query->atomic, .user = request_user(query) };
         statements_set_rights(c->statements, request_rights(query));
         c->index = b->index;
         c->clock_us = b->clock_us;

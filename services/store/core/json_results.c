@@ -60,6 +60,13 @@ void json_begin(json_writer *w, const json_options *options) {
         put(w, "[");
 }
 
+void json_restart(json_writer *w) {
+        const json_options options = w->options;
+        const error_code first = w->status.error;
+        json_begin(w, &options);
+        w->status.error = first;
+}
+
 void json_result_begin(json_writer *w) {
         rq_assert(!w->in_rows);
         if (w->result_count++ > 0)
@@ -211,6 +218,12 @@ static void put_member(json_writer *w, const char *quoted_key, const char *text)
 
 void json_end(json_writer *w, const char *error) {
         rq_assert(!w->in_rows);
+        if (error != NULL && w->options.repeats_error && w->status.error == ERROR_NONE) {
+                const error_code code = w->code, cause = w->cause;
+                json_error_result(w, error, false);
+                w->code = code;
+                w->cause = cause;
+        }
         if (w->result_count > 0)
                 break_line(w, 1);
         put(w, w->options.typed ? "\n]" : "]");

@@ -19,6 +19,7 @@ typedef struct json_options {
         bool typed; /* results as in core/typed_rows.h; then none of the options above counts */
         bool is_lossy; /* for entries before the rule results_keep_values: conversions may change a value */
         bool codes; /* errors have "code", or in typed form also "extended_code" */
+        bool repeats_error; /* an error of the whole request is also the last result, if no other one has an error */
 } json_options;
 
 /* How a column's cells are shown. Its declared type (lower-cased) says that. */
@@ -43,6 +44,9 @@ json_writer *json_writer_free(json_writer *w);
 
 /* Begins a document. What was in the buffer is dropped. */
 void json_begin(json_writer *w, const json_options *options);
+
+/* Begins the same document again. Its status keeps the first error. */
+void json_restart(json_writer *w);
 
 /* The result of a statement that returns no rows. It may have changed nothing ({}). inserted:
  * last_insert_id is shown. In associative form "rows":null is shown last. elapsed_ns is shown with

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/cleanup.h"
+#include "core/sql_start.h"
 #include "core/sql_text.h"
 
 /* The next token as it stands there, quotes and all. */
@@ -41,6 +42,45 @@ static int take_definition(rq_bytes sql, size_t *at, rq_bytes *ret, sql_token *r
         return depth;
 }
 
+static rq_bytes take_table(rq_bytes sql, size_t *at, rq_bytes *ret_schema) {
+        sql_token t;
+        const rq_bytes name = next_raw(sql, at, &t);
+        size_t look = *at;
+        if (!is_other(sql_text_next_token(sql, &look), '.'))
+                return name;
+        *ret_schema = name;
+        *at = look;
+        return next_raw(sql, at, &t);
+}
+
+/* A name may be spelled like a keyword, if it is quoted. */
+static bool takes_keyword(rq_bytes sql, size_t *at, const char *word) {
+        const size_t from = sql_scan_skip_blanks(sql, *at);
+        return from < sql.size && !sql_scan_is_quote(sql.data[from]) && takes(sql, at, word);
+}
+
+bool sql_table_change_read(rq_bytes sql, sql_table_change *ret) {
+        rq_bytes schema;
+        sql_token t;
+        size_t at = 0;
+        sql = sql_start(sql);
+        const bool drops = takes(sql, &at, "DROP");
+        if ((!drops && !takes(sql, &at, "ALTER")) || !takes(sql, &at, "TABLE"))
+                return false;
+        if (drops && takes_keyword(sql, &at, "IF"))
+                (void) takes(sql, &at, "EXISTS");
+        *ret = (sql_table_change) { .kind = SQL_DROPS_TABLE, .table = take_table(sql, &at, &schema) };
+        if (drops)
+                return true;
+        ret->kind = takes(sql, &at, "ADD") ? SQL_ADDS_COLUMN : SQL_RENAMES_TABLE;
+        if (ret->kind == SQL_ADDS_COLUMN)
+                return !takes_keyword(sql, &at, "CONSTRAINT") && !takes_keyword(sql, &at, "CHECK");
+        if (!takes(sql, &at, "RENAME") || !takes_keyword(sql, &at, "TO"))
+                return false;
+        ret->new_name = next_raw(sql, &at, &t);
+        return true;
+}
+
 bool sql_alter_read(rq_bytes sql, sql_alter *ret, rq_bytes *ret_rest) {
         const int first = sql.size > 0 ? sql.data[0] | 0x20 : 0;
         size_t at = 0;
@@ -50,20 +90,13 @@ bool sql_alter_read(rq_bytes sql, sql_alter *ret, rq_bytes *ret_rest) {
         *ret = (sql_alter) {0};
         if (!takes(sql, &at, "ALTER") || !takes(sql, &at, "TABLE"))
                 return false;
-        ret->table = next_raw(sql, &at, &t);
-        size_t look = at;
-        (void) next_raw(sql, &look, &t);
-        if (is_other(t, '.')) {
-                ret->schema = ret->table;
-                ret->table = next_raw(sql, &look, &t);
-                at = look;
-        }
+        ret->table = take_table(sql, &at, &ret->schema);
         if (!takes(sql, &at, "ALTER") || !takes(sql, &at, "COLUMN"))
                 return false;
         ret->column = next_raw(sql, &at, &t);
         if (t.kind != SQL_TOKEN_WORD || !takes(sql, &at, "TO"))
                 return false;
-        look = at;
+        size_t look = at;
         ret->new_name = next_raw(sql, &look, &t);
         if (t.kind != SQL_TOKEN_WORD)
                 return false;

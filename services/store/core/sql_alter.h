@@ -19,6 +19,15 @@ typedef struct sql_alter {
 /* Whether the text begins with such a statement. *ret_rest: what follows it. */
 bool sql_alter_read(rq_bytes sql, sql_alter *ret, rq_bytes *ret_rest);
 
+/* What a valid statement does to a table. The names are borrowed, and have their quotes. */
+typedef struct sql_table_change {
+        enum { SQL_DROPS_TABLE, SQL_RENAMES_TABLE, SQL_ADDS_COLUMN } kind;
+        rq_bytes table, new_name;
+} sql_table_change;
+
+/* False: it is none of these. */
+bool sql_table_change_read(rq_bytes sql, sql_table_change *ret);
+
 /* Appends a name without its quotes, and a NUL. Errors: RQ_ENOMEM. */
 rq_err sql_alter_name(rq_bytes name, rq_buf *out);
 

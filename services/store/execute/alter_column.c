@@ -357,3 +357,34 @@ int alter_column(entry_context *c, const sql_alter *alter, char problem[static A
                 record(&a, alter);
         return code;
 }
+
+/* --- ADD COLUMN ---------------------------------------------------------------------------- */
+
+/* In a table with rows, SQLite accepts only a constant as the default. So evaluating it changes nothing. */
+static int check_default(change *a) {
+        char *query = NULL, *rounded = NULL;
+        int code = ask(a, sqlite3_mprintf(
+                "SELECT format('SELECT v FROM (SELECT CAST((%%s\n) AS NUMERIC) AS v) WHERE typeof(CAST(0 AS %%Q)) = "
+                "''real'' AND typeof(v) = ''integer'' AND v <> CAST(v AS REAL)', coalesce(dflt_value, 0), type) "
+                "FROM pragma_table_xinfo(%Q) WHERE EXISTS (SELECT 1 FROM \"%w\") ORDER BY cid DESC LIMIT 1",
+                a->table, a->table), &query);
+        if (query != NULL)
+                code = ask(a, query, &rounded);
+        if (code == SQLITE_ERROR) /* the default is a bare word, which counts as text */
+                code = SQLITE_OK;
+        if (rounded != NULL)
+                code = refuse(a, "a REAL column cannot store the default %s exactly. Write it as %s.0 to accept "
+                                 "rounding, or use an INTEGER column", rounded, rounded);
+        sqlite3_free(rounded);
+        return code;
+}
+
+int alter_check_added_column(entry_context *c, rq_bytes sql, char problem[static ALTER_PROBLEM_BYTES]) {
+        RQ_CLEANUP(rq_buf_done) rq_buf table = {0};
+        sql_table_change added;
+        if (!sql_table_change_read(sql, &added) || added.kind != SQL_ADDS_COLUMN)
+                return SQLITE_OK;
+        if (sql_alter_name(added.table, &table) < 0)
+                return SQLITE_NOMEM;
+        return check_default(&(change) { .db = c->db, .problem = problem, .table = (const char *) table.data });
+}

@@ -13,4 +13,8 @@ enum { ALTER_PROBLEM_BYTES = 400 };
  * SQLITE_OK, or an extended code of SQLite, and then the cause. */
 int alter_column(entry_context *c, const sql_alter *alter, char problem[static ALTER_PROBLEM_BYTES]);
 
+/* After a statement has succeeded. Refuses ADD COLUMN if existing rows get a default that their REAL column rounds:
+ * SQLite would later corrupt an index on it. Returns as above. */
+int alter_check_added_column(entry_context *c, rq_bytes sql, char problem[static ALTER_PROBLEM_BYTES]);
+
 #endif

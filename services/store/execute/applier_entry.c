@@ -16,6 +16,7 @@
 #include "core/marker.h"
 #include "core/result_queue.h"
 #include "disk/free_room.h"
+#include "execute/atomic_request.h"
 #include "execute/cascade_guard.h"
 #include "execute/kept_answers.h"
 #include "execute/request_run.h"
@@ -160,7 +161,11 @@ static rq_err trouble_of(const entry_context *c, int code) {
 
 /* Appends a result that has only an error of the request as a whole, in the form that json_end() gives it. */
 static rq_err put_request_error(rq_buf *out, json_options form, error_code code, const char *text) {
-        const rq_err r = rq_buf_printf(out, "{\"results\":[],\"error\":\"%s\"", text);
+        rq_err r = rq_buf_append_text(out, "{\"results\":[");
+        if (r >= 0 && form.repeats_error && !form.typed)
+                r = rq_buf_printf(out, "{\"error\":\"%s\",\"code\":\"%s\"}", text, error_code_name(code));
+        if (r >= 0)
+                r = rq_buf_printf(out, "],\"error\":\"%s\"", text);
         if (r < 0 || !form.codes)
                 return r;
         if (!form.typed)
@@ -168,6 +173,12 @@ static rq_err put_request_error(rq_buf *out, json_options form, error_code code,
         const error_code general = error_code_effect(code) == EFFECT_APPLIED ? code : ERROR_SQLITE_ERROR;
         return rq_buf_printf(out, ",\"code\":\"%s\",\"extended_code\":\"%s\"", error_code_name(general),
                              error_code_name(code));
+}
+
+static json_options form_of(const Rq__SqlEntry *entry) {
+        json_options form = stmt_rows_options(entry->render, entry->error_codes);
+        form.repeats_error = entry->n_steps == 0;
+        return form;
 }
 
 /* Why a stored answer isn't given again: returns the text, or NULL if it is. Another attempt at a transaction may have
@@ -203,8 +214,7 @@ static rq_err answer_again(const Rq__SqlEntry *entry, rq_bytes kept, rq_buf *res
         result->status.first_request = code == ERROR_KEY_OF_OTHER_USER ? 0 : kept_answer_use(kept).request;
         result->offset = results->size;
         result->spill_fd = -1;
-        const json_options form = stmt_rows_options(entry->render, entry->error_codes);
-        const rq_err r = problem != NULL ? put_request_error(results, form, code, problem)
+        const rq_err r = problem != NULL ? put_request_error(results, form_of(entry), code, problem)
                                          : rq_buf_append_bytes(results, answer);
         result->size = results->size - result->offset;
         return r;
@@ -268,6 +278,8 @@ static uint64_t deadline_of(const entry_context *c, const Rq__IdempotencyKey *ke
 }
 
 static rq_bytes answer_to_keep(const request_run *r) {
+        if (r->brief_answer != NULL)
+                return json_bytes(r->brief_answer);
         return r->spill_fd < 0 && !r->lost ? json_bytes(r->c->json) : (rq_bytes) {0};
 }
 
@@ -341,7 +353,7 @@ static rq_err answer_refused(const Rq__SqlEntry *entry, error_code code, rq_buf 
         result->status = (result_status) { .error = code, .request_error = code };
         result->offset = results->size;
         result->spill_fd = -1;
-        const rq_err r = put_request_error(results, stmt_rows_options(entry->render, entry->error_codes), code,
+        const rq_err r = put_request_error(results, form_of(entry), code,
                                            code == ERROR_STALE_RIGHTS ? ACCESS_STALE_TEXT
                                            : code == ERROR_SUPERSEDED ? KEPT_SUPERSEDED_TEXT
                                                                       : KEPT_LATE_TEXT);
@@ -423,6 +435,7 @@ static void settle_guards(request_run *r) {
 static void run_group(request_run *r, const record_header *header, const Rq__SqlGroup *group) {
         const uint64_t seed = r->group == 0 ? header->seed : rq_hash_mix(header->seed, r->group);
         r->transaction = group->transaction;
+        r->asks_atomic = group->atomic;
         const ProtobufCBinaryData principal = group->principal.len > 0 ? group->principal : r->entry->principal;
         statements_set_rights(r->c->statements, rq_bytes_of(principal.data, principal.len));
         writer_functions_begin_entry(&r->c->functions, seed, header->step_budget);
@@ -556,8 +569,23 @@ static void begin_answer(const request_run *r, json_writer *json) {
         json_options options = stmt_rows_options(r->entry->render, codes);
         options.timings = options.timings &&
                           r->entry->idempotency == NULL; /* a kept answer must be the same everywhere */
-        options.is_lossy = !sql_rules_at(r->c->level).results_keep_values;
+        options.is_lossy = !r->c->rules.results_keep_values;
+        options.repeats_error = r->c->rules.requests_are_atomic && r->entry->n_steps == 0;
         json_begin(json, &options);
+}
+
+/* An idempotency record without an answer says that its write was applied. So if the answer of a request that was
+ * rolled back is too large to be kept, the record gets a brief one. */
+static rq_err shorten_rollback(request_run *r, const char *problem) {
+        const rq_bytes answer = answer_to_keep(r);
+        if (!r->is_rolled_back || (answer.size > 0 && kept_answer_fits(told_before(r->entry), answer)))
+                return RQ_OK;
+        if ((r->brief_answer = json_writer_new()) == NULL)
+                return RQ_ENOMEM;
+        begin_answer(r, r->brief_answer);
+        atomic_request_answer_briefly(r, problem, r->brief_answer);
+        end_answer(r, r->brief_answer, problem);
+        return json_failed(r->brief_answer) ? RQ_ENOMEM : RQ_OK;
 }
 
 /* False: the disk has no room for it, or fails. */
@@ -736,7 +764,8 @@ entry_trial entry_try(entry_context *c, const record_header *header, uint64_t ti
 
         session_notes notes = {0};
         request_run r = { .c = c, .entry = entry, .is_nested = true, .spill_fd = -1, .count = entry->n_statements,
-                          .transaction = entry->transaction, .time_us = time_us, .counting = COUNT_REPEAT };
+                          .transaction = entry->transaction, .asks_atomic = entry->atomic, .time_us = time_us,
+                          .counting = COUNT_REPEAT };
         c->exhausted_index = UINT64_MAX;
         c->home.set_clock(c->home.arg, header->clock_us);
         statements_set_rights(c->statements, rq_bytes_of(entry->principal.data, entry->principal.len));
@@ -777,7 +806,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
         request_run r = {
                 .c = c, .entry = entry, .flush = asked ? spill : drop_large, .alone = alone, .spill_fd = -1,
                 .index = header->index, .count = entry->n_statements, .transaction = entry->transaction,
-                .time_us = marker_cluster_time_us(header), .reused = &reused,
+                .asks_atomic = entry->atomic, .time_us = marker_cluster_time_us(header), .reused = &reused,
                 .counting = is_own && entry->n_steps > 0 ? COUNT_REPEAT : COUNT_ALL,
                 .is_read_only = marker_is_read_only(header) && entry->n_groups == 0, /* those were acknowledged */
         };
@@ -813,6 +842,8 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                         end_answer(&r, c->json, problem);
                         e = json_failed(c->json) ? RQ_ENOMEM : RQ_OK;
                 }
+                if (e >= 0 && key.size > 0)
+                        e = shorten_rollback(&r, problem);
                 if (e >= 0 && key.size > 0 && !may_come_again)
                         e = (is_fence(c, entry) ? keep_fence : keep_for_key)(c, &r, key, time_us);
                 if (e >= 0 && second_key.size > 0)
@@ -836,6 +867,7 @@ rq_err entry_run(entry_context *c, const record_header *header, rq_bytes body, b
                 e = again ? answer_again(entry, rq_buf_bytes(&kept), results, &outcome.result)
                           : keep_answer(&r, c->json, results, &outcome.result);
         rq_closep(&r.spill_fd);
+        (void) json_writer_free(r.brief_answer);
         if (e < 0)
                 return e;
         outcome.has_result = asked;

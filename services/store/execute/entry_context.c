@@ -122,6 +122,8 @@ void entry_context_done(entry_context *c) {
         vector_guard_done(&c->vectors);
         kept_answers_done(&c->kept);
         transaction_stack_ended(&c->open);
+        dropped_parents_keep(&c->dropped, 0);
+        rq_buf_done(&c->failure_text);
         sqlite3_stmt **own[] = { &c->begin, &c->commit, &c->rollback, &c->savepoint, &c->release, &c->rollback_to,
                                  &c->begin_statement, &c->end_statement };
         for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
@@ -134,6 +136,8 @@ void entry_context_done(entry_context *c) {
 }
 
 void entry_follow_level(entry_context *c, uint32_t level) {
+        c->rules = sql_rules_at(level);
+        rq_sqlite_keep_children(c->db, c->rules.drops_keep_other_tables);
         c->functions.hides_seed = level >= SQL_RULES_0_5;
         c->open.is_unlimited = level >= SQL_RULES_0_6;
         rq_sqlite_keep_bugs(c->db, level < SQL_RULES_0_7);

@@ -13,10 +13,12 @@
 #include "core/sql_insert.h"
 #include "database/regexp.h"
 #include "disk/files_io.h"
+#include "execute/dropped_parents.h"
 #include "execute/kept_answers.h"
 #include "execute/obstacle.h"
 #include "execute/rowid_conflicts.h"
 #include "record.h"
+#include "sql_rules.h"
 #include "sqlite/request_settings.h"
 #include "sqlite/sqlite_3_40.h"
 #include "sqlite/statements.h"
@@ -63,18 +65,20 @@ typedef struct entry_context {
         uint64_t skips_local_index; /* a local read of this entry has ended the transaction, and isn't run again */
         bool committing;            /* we are committing; any other commit is refused */
         uint32_t level;             /* the SQL level by whose rules the entry runs (record.h) */
+        sql_rules rules;            /* as entry_follow_level() sets them */
         sqlite_3_40 *old_sqlite;    /* for entries below SQL_RULES_0_2 */
         uint64_t clock_us;          /* the clock of the entry at hand; 0: there is none */
         uint64_t index;             /* the entry that is committed next, or the last one of its batch */
         _Atomic uint64_t hi;        /* readers may see no commit of a later entry */
         bool yielded;               /* the entry at hand was interrupted, and will run again in the next transaction */
         bool abandoned;             /* it was interrupted because the writer ends: nothing is committed any more */
-        uint64_t dropped_row_count; /* rows that foreign key actions have changed in the entry's DROP TABLEs */
         bool analyzed;              /* ANALYZE has run since the last COMMIT */
         bool schema_of_transaction; /* the schema in memory was read amid the transaction at hand */
         /* This statement exceeded its step budget before, and isn't run again. */
         uint64_t exhausted_index, exhausted_group, exhausted_statement;
         transaction_stack open;     /* what the request at hand has begun itself by BEGIN or SAVEPOINT */
+        dropped_parents dropped;    /* what its transaction must check at the commit */
+        rq_buf failure_text;        /* the message of request_run.failure, with a NUL */
         request_settings settings;  /* what the request at hand has set by PRAGMA */
         bool has_switched_keys;     /* the log decides whether foreign keys are enforced, not this node's -fk */
         bool has_temporary;         /* the request at hand has temporary tables or triggers */

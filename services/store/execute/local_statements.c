@@ -36,7 +36,7 @@ local_use local_admit(request_run *r, const statement *st, bool first, bool last
                 return LOCAL_PRIVATE;
         }
         /* Its failure on one node could not roll the request back on the others. */
-        if (r->transaction && is_answered(r, last)) {
+        if (r->transaction && !r->is_atomic && is_answered(r, last)) {
                 if (r->writes)
                         return LOCAL_REFUSED;
                 r->bars_writes = true;

@@ -5,11 +5,11 @@
 
 #include "execute/alter_column.h"
 #include "execute/answer_digest.h"
+#include "execute/atomic_request.h"
 #include "core/sql_text.h"
 #include "execute/cascade_guard.h"
 #include "execute/sql_outcome.h"
 #include "execute/temporaries.h"
-#include "execute/unenforced_keys.h"
 #include "execute/unit.h"
 #include "base/checksum.h"
 #include "base/clock.h"
@@ -166,9 +166,10 @@ static void step(request_run *r, statement *st, bool show_rows, step_result *ret
 
 const char *perform_end_open(request_run *r, bool keep, int *ret_code) {
         *ret_code = SQLITE_DONE;
-        if (keep && unit_misses_keys(r->c)) { /* the transaction stays open, as in SQLite */
+        const char *problem = keep ? unit_keys_problem(r) : NULL;
+        if (problem != NULL) { /* the transaction stays open, as in SQLite */
                 *ret_code = SQLITE_CONSTRAINT;
-                return "FOREIGN KEY constraint failed";
+                return problem;
         }
         if (unit_end(r, keep) || !keep || r->error < 0 || r->again_alone)
                 return NULL;
@@ -178,6 +179,9 @@ const char *perform_end_open(request_run *r, bool keep, int *ret_code) {
 
 /* Does what the move says. Returns a problem, or NULL. */
 static const char *carry_out(request_run *r, const transaction_move *move, int *ret_code) {
+        const char *problem = atomic_request_before_control(r, ret_code);
+        if (problem != NULL)
+                return problem;
         *ret_code = SQLITE_DONE;
         if (move->closes)
                 return perform_end_open(r, !move->undoes, ret_code);
@@ -187,6 +191,8 @@ static const char *carry_out(request_run *r, const transaction_move *move, int *
                 unit_revert_keys(r, move->keys);
         if (move->savepoint == 0)
                 return NULL;
+        if (move->kind != CONTROL_SAVEPOINT)
+                dropped_parents_end_savepoint(&r->c->dropped, move->savepoint, move->undoes);
         if (move->kind == CONTROL_SAVEPOINT)
                 (void) unit_at_savepoint(r, "SAVEPOINT", move->savepoint);
         else if (move->kind == CONTROL_RELEASE)
@@ -288,7 +294,8 @@ static run_next run_setting(request_run *r, statement *st, rq_bytes rest) {
         entry_context *c = r->c;
         char problem[RUN_PROBLEM_BYTES] = "";
         const request_setting setting = st->setting;
-        const bool on = st->setting_on, in_transaction = request_run_in_transaction(r),
+        const bool is_implicit = r->is_atomic && r->transaction; /* the client knows of no transaction */
+        const bool on = st->setting_on, in_transaction = request_run_in_transaction(r) && !is_implicit,
                    is_ignored = request_settings_ignore(&c->settings, setting, st->stmt, in_transaction);
         if (!is_ignored)
                 judge_setting(r, st, rest, problem);
@@ -375,6 +382,12 @@ static void judge_vectors(request_run *r, step_result *result) {
         result->against_rules = true;
 }
 
+static void refuse_for_keys(step_result *result, const char *problem) {
+        result->problem = problem;
+        result->code = SQLITE_CONSTRAINT;
+        result->extended_code = SQLITE_CONSTRAINT_FOREIGNKEY;
+}
+
 /* A statement that has cascaded although its user may believe foreign keys to be off is undone as a whole. */
 static void judge_cascade(request_run *r, const statement *st, step_result *result) {
         const bool stays = result->code == SQLITE_DONE ||
@@ -388,9 +401,7 @@ static void judge_cascade(request_run *r, const statement *st, step_result *resu
         const char *refusal = cascade_guard_refusal(r);
         if (refusal == NULL)
                 return;
-        result->code = SQLITE_CONSTRAINT;
-        result->extended_code = SQLITE_CONSTRAINT_FOREIGNKEY;
-        result->problem = refusal;
+        refuse_for_keys(result, refusal);
         result->against_rules = true;
 }
 
@@ -404,6 +415,18 @@ static void judge_read_only(const request_run *r, int64_t schema_before, step_re
         result->against_rules = true;
 }
 
+static void judge_added_column(request_run *r, const statement *st, step_result *result) {
+        if (!r->c->rules.defaults_are_exact || r->error < 0 || result->problem != NULL || st->readonly)
+                return;
+        static_assert(sizeof r->kept_problem >= ALTER_PROBLEM_BYTES);
+        const int code = alter_check_added_column(r->c, rq_bytes_text(sqlite3_sql(st->stmt)), r->kept_problem);
+        if (code == SQLITE_OK || unit_blames_machine(r, code))
+                return;
+        result->code = result->extended_code = SQLITE_ERROR;
+        result->problem = r->kept_problem;
+        result->against_rules = true;
+}
+
 /* Runs it, whose values are bound, in a unit that has begun. Behind r->error or r->again_alone it has no result. */
 static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last, step_result *result) {
         entry_context *c = r->c;
@@ -413,9 +436,17 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
         const bool records_header = st->sets_header && c->capture != NULL;
         const header_values header = records_header ? capture_header_values(c->db) : (header_values) {0};
         const uint64_t cascaded_rows = rq_sqlite_cascaded_rows(c->db);
+        const size_t noted_count = c->dropped.count;
+        const char *unchecked = st->changes_schema ? dropped_parents_note(r, st) : NULL;
+        if (unchecked != NULL) {
+                refuse_for_keys(result, unchecked);
+                return;
+        }
         vector_guard_begin(&c->vectors, vector_watch_of(st));
         step(r, st, last, result);
         judge_vectors(r, result);
+        if (st->changes_schema)
+                judge_added_column(r, st, result);
         if (is_on_trial)
                 judge_read_only(r, schema, result);
         if (rq_sqlite_cascaded_rows(c->db) != cascaded_rows)
@@ -429,10 +460,6 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
                 capture_statement(c->capture, st->stmt, schema);
         if (records_header && done)
                 capture_header(c->capture, c->db, header);
-        if (st->changes_schema && done) {
-                c->dropped_row_count += rq_sqlite_cascaded_rows(c->db) - cascaded_rows;
-                unenforced_keys_look(c, sqlite3_sql(st->stmt));
-        }
         note_changes(r, st, result);
         if (result->against_rules && st->changes_rows)
                 writer_functions_undone(&c->functions);
@@ -444,14 +471,16 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
          * STRICT table, or a foreign key that a cascade leaves violated. */
         result->aborted = c->level >= SQL_RULES_0_5 && !done && !st->readonly && !rq_sqlite_ended_by_fail(st->stmt);
         result->keeps = result->code == SQLITE_CONSTRAINT && c->level >= SQL_RULES_0_2 && !result->against_rules &&
-                        !result->aborted && !unit_misses_keys(c);
+                        !result->aborted && !r->is_atomic && !unit_misses_keys(c);
+        if (result->problem != NULL)
+                dropped_parents_keep(&c->dropped, noted_count);
         /* A key that is missed undoes the statement, OR FAIL or not, and is what SQLite names then. */
-        if ((result->problem == NULL || result->code == SQLITE_CONSTRAINT) && own_unit && unit_misses_keys(c)) {
+        const bool is_checked = own_unit && (result->problem == NULL || result->code == SQLITE_CONSTRAINT);
+        const char *missed = is_checked ? unit_keys_problem(r) : NULL;
+        if (missed != NULL) {
                 if (st->changes_rows && c->level >= SQL_RULES_0_3)
                         writer_functions_undone(&c->functions);
-                result->problem = "FOREIGN KEY constraint failed";
-                result->code = SQLITE_CONSTRAINT;
-                result->extended_code = SQLITE_CONSTRAINT_FOREIGNKEY;
+                refuse_for_keys(result, missed);
         }
         if (done && result->problem == NULL && r->error >= 0)
                 cascade_guard_note_statement(r, st);
@@ -569,13 +598,17 @@ run_next perform_statement(request_run *r, statement *st, parameter_cursor *curs
                 return begun;
         if (st->setting != SETTING_NONE)
                 return run_setting(r, st, rest);
-        return st->control != CONTROL_NONE ? run_control(r, st, last) : run_ordinary(r, st, cursor, last);
+        if (st->control != CONTROL_NONE)
+                return run_control(r, st, last);
+        return st->readonly || atomic_request_before_write(r, last) ? run_ordinary(r, st, cursor, last)
+                                                                    : run_next_of(r, true);
 }
 
 /* VACUUM never works in place, which would give rows other ids than on a node that got the database
  * by a copy (hazard 9). A vacuumed copy replaces the database, in a transaction of its own. */
 run_next perform_vacuum(request_run *r, bool last) {
-        const bool refused = r->transaction || r->c->open.open || r->c->home.is_branch || r->is_nested;
+        const bool refused = (r->transaction && !r->is_atomic) || r->c->open.open || r->c->home.is_branch ||
+                             r->is_nested;
         char problem[DB_COPY_PROBLEM_BYTES] = "cannot VACUUM from within a transaction";
         if (r->c->home.is_branch) /* it would copy the whole database, three times */
                 (void) strcpy(problem, "cannot VACUUM a branch");
@@ -584,7 +617,14 @@ run_next perform_vacuum(request_run *r, bool last) {
                 r->again_alone = true; /* the batch's transaction is in the way */
                 return RUN_AGAIN_ALONE;
         }
-        if (!refused) {
+        int code = SQLITE_ERROR;
+        const char *unkept = refused ? NULL : atomic_request_before_vacuum(r, &code);
+        if (r->error < 0)
+                return RUN_FAILED;
+        if (unkept != NULL) {
+                (void) snprintf(problem, sizeof problem, "%s", unkept);
+        } else if (!refused) {
+                code = SQLITE_ERROR;
                 statements_forget(r->c->statements);
                 const db_copy_hook hook = entry_announcer(r->c);
                 atomic_store_explicit(&r->c->may_take_long, true, memory_order_relaxed);
@@ -597,9 +637,10 @@ run_next perform_vacuum(request_run *r, bool last) {
                         return RUN_FAILED;
         }
         bool failed = problem[0] != '\0';
-        request_run_count(r, failed ? SQLITE_ERROR : SQLITE_DONE, 0, 0);
+        request_run_count(r, failed ? code : SQLITE_DONE, 0, 0);
         if (failed)
-                request_run_answer_problem(r, SQLITE_ERROR, ERROR_NONE, false, problem, false);
+                request_run_answer_problem(r, sql_error_refine(code, SQLITE_CONSTRAINT_FOREIGNKEY), ERROR_NONE, false,
+                                           problem, false);
         else if (r->json != NULL && last)
                 json_empty_result(r->json, false);
         r->failed |= failed;
@@ -608,6 +649,8 @@ run_next perform_vacuum(request_run *r, bool last) {
 
 run_next perform_alter(request_run *r, const sql_alter *alter, bool last) {
         entry_context *c = r->c;
+        if (!atomic_request_before_write(r, last))
+                return run_next_of(r, true);
         const bool in_open = c->open.open, own_unit = !r->transaction && !in_open;
         char problem[ALTER_PROBLEM_BYTES];
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);

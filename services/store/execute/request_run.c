@@ -8,6 +8,7 @@
 #include "core/sql_start.h"
 #include "core/sql_text.h"
 #include "execute/answer_digest.h"
+#include "execute/atomic_request.h"
 #include "execute/local_statements.h"
 #include "execute/perform.h"
 #include "execute/temporaries.h"
@@ -41,6 +42,10 @@ void request_run_answer_problem(request_run *r, int code, error_code cause, bool
                 statement_figures_note_error(r->c->figures, true, code);
         if (r->json == NULL)
                 return;
+        r->failure = (statement_failure) { .code = sql_error_code(code), .cause = cause, .of_query = of_query };
+        r->c->failure_text.size = 0;
+        if (rq_buf_append(&r->c->failure_text, problem, strlen(problem) + 1) < 0)
+                r->error = RQ_ENOMEM;
         json_note_code(r->json, sql_error_code(code));
         json_note_cause(r->json, cause);
         if (rows_begun)
@@ -56,6 +61,8 @@ static const char *end_left_open(request_run *r) {
                 return NULL;
         (void) perform_end_open(r, false, &code);
         transaction_stack_ended(&r->c->open);
+        if (r->is_atomic && r->failed) /* it has stopped before its COMMIT */
+                return NULL;
         request_run_count(r, SQLITE_MISUSE, 0, 0);
         r->failed = true;
         return request_run_fail(r, ERROR_TRANSACTION_LEFT_OPEN, transaction_left_open);
@@ -147,9 +154,12 @@ static run_next answer_unprepared(request_run *r, const statement *st, const Rq_
         if (unit_blames_machine(r, st->extended_code))
                 return RUN_FAILED;
         request_run_count(r, st->code, 0, 0);
+        const size_t offset = st->place != NULL ? (size_t) (st->place - text->sql.data) : 0;
         if (st->place != NULL && r->json != NULL)
-                json_note_offset(r->json, (size_t) (st->place - text->sql.data));
+                json_note_offset(r->json, offset);
         request_run_answer_problem(r, st->extended_code, ERROR_NONE, false, st->problem, false);
+        r->failure.has_offset = st->place != NULL;
+        r->failure.offset = offset;
         r->failed = true;
         return RUN_TEXT_ENDS;
 }
@@ -176,7 +186,7 @@ static run_next run_prepared(request_run *r, statement *st, parameter_cursor *cu
         const bool writes = !st->readonly && st->control == CONTROL_NONE && st->setting == SETTING_NONE;
         run_next next = writes && !may_write(r, st) ? refuse_write(r) : perform_statement(r, st, cursor, rest);
         /* A view checks deferred keys only at its end. In an entry, this statement's own end checks them. */
-        if (next == RUN_GOES_ON && writes && r->only_temporary && unit_misses_keys(c)) {
+        if (next == RUN_GOES_ON && writes && r->only_temporary && (unit_misses_keys(c) || c->dropped.count > 0)) {
                 r->needs_log = true;
                 next = RUN_NEEDS_LOG;
         }
@@ -295,8 +305,9 @@ static run_next run_text(request_run *r, const Rq__Statement *text) {
 
 static void run_texts(request_run *r) {
         const bool in_steps = r->c->open.in_steps;
+        const bool stops = r->transaction || r->is_atomic;
         run_next next = RUN_GOES_ON;
-        for (size_t i = 0; i < r->count && (next == RUN_GOES_ON || (next == RUN_TEXT_ENDS && !r->transaction)); i++) {
+        for (size_t i = 0; i < r->count && (next == RUN_GOES_ON || (next == RUN_TEXT_ENDS && !stops)); i++) {
                 /* A statement has ended the transaction, and the next one would be kept without it. */
                 if (r->ended || (in_steps && !r->c->open.open))
                         return;
@@ -305,23 +316,24 @@ static void run_texts(request_run *r) {
         }
 }
 
+const char *request_run_fail_end(request_run *r, int code, const char *problem) {
+        request_run_count(r, code, 0, 0);
+        r->failed = true;
+        return request_run_fail(r, code == SQLITE_CONSTRAINT ? ERROR_SQLITE_CONSTRAINT_FOREIGNKEY : ERROR_SQLITE_ERROR,
+                                problem);
+}
+
 static const char *run_transaction(request_run *r) {
-        const char *problem = NULL;
         atomic_fetch_add_explicit(&r->c->transaction_count, 1, memory_order_relaxed);
         if (unit_begin(r))
                 run_texts(r);
+        const char *problem = r->error < 0 || r->failed || r->ended || r->again_alone ? NULL : unit_keys_problem(r);
         if (r->error < 0)
                 return NULL;
-        if (!r->failed && !r->ended && !r->again_alone && unit_misses_keys(r->c)) {
-                problem = request_run_fail(r, ERROR_SQLITE_CONSTRAINT_FOREIGNKEY, "FOREIGN KEY constraint failed");
-                request_run_count(r, SQLITE_CONSTRAINT, 0, 0);
-                r->failed = true;
-        }
-        if (!r->again_alone && !unit_end(r, !r->failed) && !r->failed && r->error >= 0 && !r->again_alone) {
-                problem = request_run_fail(r, ERROR_SQLITE_ERROR, unit_end_failed);
-                request_run_count(r, SQLITE_ERROR, 0, 0);
-                r->failed = true;
-        }
+        if (problem != NULL)
+                (void) request_run_fail_end(r, SQLITE_CONSTRAINT, problem);
+        if (!r->again_alone && !unit_end(r, !r->failed) && !r->failed && r->error >= 0 && !r->again_alone)
+                return request_run_fail_end(r, SQLITE_ERROR, unit_end_failed);
         return problem;
 }
 
@@ -336,9 +348,7 @@ static bool disallowed(const request_run *r) {
         return false;
 }
 
-static const char *run_one(request_run *r) {
-        transaction_stack_begin(&r->c->open, r->transaction);
-        r->failed = false;
+static const char *run_statements(request_run *r) {
         if (disallowed(r)) {
                 request_run_count(r, SQLITE_AUTH, 0, 0);
                 return request_run_fail(r, ERROR_SQLITE_AUTH, "disallowed pragma");
@@ -346,7 +356,22 @@ static const char *run_one(request_run *r) {
         if (r->transaction)
                 return run_transaction(r);
         run_texts(r);
-        return end_left_open(r);
+        const char *left_open = end_left_open(r);
+        return atomic_request_end(r) ?: left_open;
+}
+
+static const char *run_one(request_run *r) {
+        const bool has_rule = r->c->rules.requests_are_atomic, stops = has_rule && r->asks_atomic && !r->transaction;
+        transaction_stack_begin(&r->c->open, r->transaction);
+        r->failed = r->is_enclosed = false;
+        r->is_atomic = stops;
+        const char *problem = run_statements(r);
+        const bool has_failed = (r->failed || problem != NULL) && r->error >= 0 && !r->again_alone;
+        r->is_rolled_back = has_rule && has_failed && (r->is_atomic || r->transaction);
+        if (stops && has_failed && r->json != NULL)
+                atomic_request_answer_failure(r, problem);
+        r->is_atomic = false;
+        return problem;
 }
 
 /* Notes what became of the session's temporary tables. The store that has them keeps them for the next request. */
@@ -406,8 +431,14 @@ void request_run_note_session(request_run *r, bool is_kept) {
 
 const char *request_run_all(request_run *r) {
         request_run_enter_session(r);
+        const session_notes before = r->notes != NULL ? *r->notes : (session_notes) {0};
         const char *problem = run_one(r);
         request_run_note_session(r, true);
+        if (r->is_rolled_back && r->notes != NULL) { /* a later pragma that would undo an earlier one has not run */
+                r->notes->said = before.said;
+                r->notes->on = before.on;
+                r->has_unused_keys_off = r->ends_guard = false;
+        }
         end_request(r);
         return problem;
 }
@@ -446,7 +477,7 @@ void request_run_step(request_run *r) {
         run_texts(r);
 }
 
-bool request_run_keys_open(const request_run *r) { return unit_misses_keys(r->c); }
+const char *request_run_keys_problem(request_run *r) { return unit_keys_problem(r); }
 
 void request_run_abandon(request_run *r) {
         transaction_stack_ended(&r->c->open);

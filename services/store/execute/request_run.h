@@ -30,11 +30,19 @@ typedef enum run_counting {
         COUNT_TRY,    /* a failed statement will run again */
 } run_counting;
 
+/* The error of the last statement that has failed. Its message is entry_context.failure_text. */
+typedef struct statement_failure {
+        error_code code, cause;
+        bool of_query, has_offset;
+        size_t offset;
+} statement_failure;
+
 /* A group is one client's request: the whole entry, or one of its groups or steps. */
 typedef struct request_run {
         entry_context *c;
         const Rq__SqlEntry *entry;
         json_writer *json;   /* NULL: nobody waits for the answers of single statements */
+        json_writer *brief_answer; /* of an entry: replaces the answer in its idempotency record, or NULL */
         stmt_rows_flush flush; /* called after each row of the answer, with the run as arg */
         bool alone;
         bool is_nested;      /* it isn't alone, but the transaction around it is private: request_run_nested() */
@@ -43,6 +51,11 @@ typedef struct request_run {
         size_t number;       /* and the one of them that is at hand */
         size_t prepared_count; /* statements that SQLite has taken; a text may hold several */
         bool transaction;    /* the group is done as a whole or not at all */
+        bool asks_atomic;    /* SqlEntry.atomic: it stops at its first error */
+        bool is_atomic;      /* these two belong to atomic_request.h: an error also undoes all of it; */
+        bool is_enclosed;    /* the unit for that is open */
+        bool is_rolled_back; /* it has failed, and nothing of it stays. Only with sql_rules.requests_are_atomic */
+        statement_failure failure;
         bool writes;         /* a statement that isn't a read was prepared */
         bool changes_rows;   /* an INSERT, UPDATE or DELETE was */
         bool met_full;       /* a statement has failed with SQLITE_FULL */
@@ -131,8 +144,8 @@ void request_run_abandon(request_run *r);
 /* Ends the transaction. keep: its changes stay. Returns a problem, or NULL. If a deferred foreign
  * key is violated, the transaction stays open, as in SQLite. */
 const char *request_run_end(request_run *r, bool keep);
-/* Whether a row refers to one that isn't there. Such a transaction can't be kept. */
-bool request_run_keys_open(const request_run *r);
+/* Why the transaction can't be kept, because a row refers to one that isn't there; or NULL. May set r->error. */
+const char *request_run_keys_problem(request_run *r);
 /* False: a statement has ended the transaction (OR ROLLBACK). */
 static inline bool request_run_is_open(const request_run *r) { return r->c->open.open; }
 
@@ -148,5 +161,8 @@ static inline const char *request_run_fail(request_run *r, error_code code, cons
         r->request_code = code;
         return problem;
 }
+
+/* Fails the request because its commit has failed with SQLITE_CONSTRAINT or SQLITE_ERROR. Returns the problem. */
+const char *request_run_fail_end(request_run *r, int code, const char *problem);
 
 #endif

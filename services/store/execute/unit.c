@@ -33,9 +33,13 @@ static bool control(request_run *r, sqlite3_stmt *stmt) {
 
 void unit_roll_back(request_run *r) { (void) control(r, r->c->rollback); }
 
+/* Whether a unit is a transaction of SQLite, and not only a savepoint. */
+static bool commits(const request_run *r) { return r->alone && !r->is_enclosed; }
+
 /* In a batch this may fail by what earlier entries have left to full-text tables. */
 bool unit_begin(request_run *r) {
-        if ((!r->alone || control(r, r->c->begin)) && control(r, r->c->savepoint)) {
+        dropped_parents_keep(&r->c->dropped, 0);
+        if ((!commits(r) || control(r, r->c->begin)) && control(r, r->c->savepoint)) {
                 if (request_settings_begin_transaction(&r->c->settings) < 0)
                         r->error = RQ_ENOMEM;
                 return r->error >= 0;
@@ -54,6 +58,7 @@ void unit_revert_keys(request_run *r, keys_choice keys) {
 }
 
 void unit_end_settings(request_run *r, bool kept) {
+        dropped_parents_keep(&r->c->dropped, 0);
         if (!kept)
                 unit_revert_keys(r, r->c->settings.outer_keys);
         if (r->error >= 0)
@@ -74,7 +79,7 @@ bool unit_end(request_run *r, bool keep) {
         if (!sqlite3_get_autocommit(c->db)) {
                 if (!keep)
                         (void) control(r, c->rollback_to);
-                if (!control(r, c->release) || (r->alone && !control_ended(r, entry_commit(c)))) {
+                if (!control(r, c->release) || (commits(r) && !control_ended(r, entry_commit(c)))) {
                         kept = false;
                         r->again_alone = !r->alone;
                         if (r->again_alone)
@@ -102,6 +107,10 @@ bool unit_misses_keys(const entry_context *c) {
                 return rq_sqlite_fails_on_keys(c->db) != 0;
         (void) sqlite3_db_status(c->db, SQLITE_DBSTATUS_DEFERRED_FKS, &open, &high, 0);
         return open != 0;
+}
+
+const char *unit_keys_problem(request_run *r) {
+        return unit_misses_keys(r->c) ? "FOREIGN KEY constraint failed" : dropped_parents_check(r);
 }
 
 /* Runs a statement on a savepoint. Our own savepoints stand for those of the request, which may

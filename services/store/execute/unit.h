@@ -15,7 +15,7 @@ bool unit_begin(request_run *r);
  * the batch is the reason; else the end itself failed, which is an outcome: */
 bool unit_end(request_run *r, bool keep);
 extern const char unit_end_failed[]; /* for the client */
-/* The part of unit_end() that concerns the request's pragmas. */
+/* The part of unit_end() that concerns the request's pragmas and dropped tables. */
 void unit_end_settings(request_run *r, bool kept);
 /* After a rollback, gives PRAGMA foreign_keys its earlier value. */
 void unit_revert_keys(request_run *r, keys_choice keys);
@@ -26,6 +26,8 @@ void unit_follow_deferral(request_run *r, bool was_deferred, bool has_used_datab
 void unit_roll_back(request_run *r);
 
 bool unit_misses_keys(const entry_context *c);
+/* Why foreign keys forbid a commit now, or NULL. It may run SQL. If that sets r->error, there is a problem, too. */
+const char *unit_keys_problem(request_run *r);
 
 /* Savepoints of the request's own, by number, in a transaction that it has begun. */
 bool unit_at_savepoint(request_run *r, const char *words, uint32_t number);

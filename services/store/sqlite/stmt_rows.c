@@ -18,6 +18,7 @@ json_options stmt_rows_options(const Rq__Render *render, bool codes) {
                 .blob_array = r->blob_array,
                 .typed = r->typed,
                 .codes = codes,
+                .repeats_error = true,
         };
 }
 

@@ -308,7 +308,9 @@ const char *open_transaction_begin_entry(open_transaction *t, const Rq__Session 
 }
 
 /* Whether the request is to be done as a whole or not at all, and has failed. */
-static bool is_undone(const open_transaction *t) { return t->run.transaction && t->run.failed; }
+static bool is_undone(const open_transaction *t) {
+        return (t->run.transaction || t->run.asks_atomic) && t->run.failed;
+}
 
 static void put_session(open_transaction *t) {
         char text[SESSION_NOTES_BYTES];
@@ -356,6 +358,7 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->transaction = t->once && query->transaction;
         t->context.exhausted_index = UINT64_MAX; /* this was about the step before */
         entry_follow_level(&t->context, feature_level_of(t, query));
+        r->asks_atomic = t->once && query->atomic && t->context.rules.requests_are_atomic;
         writer_functions_go_on(&t->context.functions, seed, query->interactive->step_budget);
         write_budget_set(&t->context.functions.bytes,
                          feature_level_of(t, query) >= WRITE_BUDGET_LEVEL ? applier_size_limit(t->applier) : 0,
@@ -531,6 +534,9 @@ transaction_outcome open_transaction_once(open_transaction *t, const Rq__Request
                 open_transaction_roll_back(t);
                 return outcome;
         }
+        /* An atomic request that fails here has run as independent statements, which is right if it is only one. */
+        const bool is_several = query->n_statements > 1 || t->run.prepared_count > 1;
+        t->run.needs_log |= t->run.only_temporary && t->run.asks_atomic && t->run.failed && is_several;
         if (!ended && !t->run.needs_log && sqlite3_txn_state(t->context.db, "main") != SQLITE_TXN_WRITE)
                 return is_undone(t) || keep_temporary(t) >= 0 ? outcome
                                                               : break_off(t, "out of memory: nothing was done");
@@ -618,11 +624,13 @@ transaction_outcome open_transaction_commit(open_transaction *t, const Rq__Reque
         const json_options options = stmt_rows_options(query->render, query->error_codes);
         const bool changed = sqlite3_txn_state(t->context.db, "main") == SQLITE_TXN_WRITE;
         const bool is_barred = changed && t->run.bars_writes; /* a temporary trigger has written */
-        if (is_barred || request_run_keys_open(&t->run)) {
+        problem = is_barred ? write_after_local_read.text : request_run_keys_problem(&t->run);
+        if (t->run.error < 0)
+                return break_off(t, "cannot check the foreign keys: the transaction was rolled back");
+        if (problem != NULL) {
                 json_begin(t->context.json, &options);
                 json_note_code(t->context.json, is_barred ? ERROR_SQLITE_READONLY : ERROR_SQLITE_CONSTRAINT_FOREIGNKEY);
-                json_error_result(t->context.json,
-                                  is_barred ? write_after_local_read.text : "FOREIGN KEY constraint failed", false);
+                json_error_result(t->context.json, problem, false);
                 json_end(t->context.json, NULL);
                 t->answer_is_entry = false;
                 t->ids.count = 0;

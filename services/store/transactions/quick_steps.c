@@ -49,7 +49,8 @@ bool open_transaction_runs_quickly(open_transaction *t, const Rq__Request *query
 }
 
 bool open_transaction_ends_quickly(const open_transaction *t) {
-        return !t->needs_replay && view_bytes(t->view) <= END_VIEW_BYTES_MAX && t->entry.size <= END_ENTRY_BYTES_MAX;
+        return !t->needs_replay && view_bytes(t->view) <= END_VIEW_BYTES_MAX && t->entry.size <= END_ENTRY_BYTES_MAX &&
+               t->context.dropped.count == 0;
 }
 
 static bool send_nothing(void *arg, uint64_t index, rq_bytes json) {

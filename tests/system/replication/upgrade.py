@@ -877,7 +877,7 @@ def sql_of_0_4(old, args, tally):
         cluster.remove()
 
 
-TESTS = ((side_services, "0.6"), (backups_of_a_release, "0.6"), (side_services, "0.5"), (backups_of_a_release, "0.5"),
+TESTS = ((side_services, "0.7"), (backups_of_a_release, "0.7"), (side_services, "0.6"), (backups_of_a_release, "0.6"), (side_services, "0.5"), (backups_of_a_release, "0.5"),
          (from_0_4, "0.4"), (sql_of_0_4, "0.4"), (file_users, "0.4"), (services_of_0_4, "0.4"), (side_services, "0.4"), (backups_of_a_release, "0.4"),
          (from_0_3, "0.3"), (file_users, "0.3"), (services_of_0_3, "0.3"), (side_services, "0.3"),
          (from_0_2, "0.2"), (from_0_1, "0.1"), (stopped_0_1, "0.1"))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Clusters of versions 0.4 to 0.6 are upgraded node by node, while clients write and read every named database.
+"""Clusters of versions 0.4 to 0.7 are upgraded node by node, while clients write and read every named database.
 
 No request through rq-proxy may fail, and a direct request only while its own node restarts.
 """
@@ -105,7 +105,7 @@ def upgrade_under_load(c, cluster, headers_for, while_mixed):
                 while_mixed()
                 expect_agreement(c, cluster, clients, "after the upgrade of %s, under %s" % (node.node_id, leader.node_id))
         c.check(upgrade(last, c.args.rqd, clients) == 0, "the last node doesn't stop cleanly")
-        wait_for("feature level 8", LONG, lambda: all(state_of(node)["feature_level"] >= 8 for node in cluster))
+        wait_for("feature level 9", LONG, lambda: all(state_of(node)["feature_level"] >= 9 for node in cluster))
         execute(proxy, "INSERT INTO t(v) VALUES('last')", base="/databases/" + IDLE)
         expect_agreement(c, cluster, clients, "after the upgrade")
     finally:
@@ -206,6 +206,28 @@ def from_0_6(c):
     c.check((found := outcomes()) == [[("5.0",)]] * 3, "after the upgrade: %s" % found)
 
 
+def from_0_7(c):
+    """Half a request is kept, and a drop cascades, on every node alike until the last one is upgraded."""
+    cluster, shop = old_cluster(c, "0.7"), "/databases/shop"
+
+    def outcomes():
+        found = []
+        for node in cluster:
+            execute(node, "DROP TABLE IF EXISTS child", "DROP TABLE IF EXISTS parent", "CREATE TABLE parent(id INTEGER PRIMARY KEY)",
+                    "CREATE TABLE child(parent REFERENCES parent ON DELETE CASCADE)", "INSERT INTO parent VALUES(1)", "INSERT INTO child VALUES(1)", base=shop)
+            execute(node, "DROP TABLE parent", "CREATE TABLE parent(id INTEGER PRIMARY KEY)", "INSERT INTO parent VALUES(1)", params="transaction", base=shop)
+            ask(node, "POST", shop + "/db/execute", ["INSERT INTO parent VALUES(2)", "INSERT INTO parent VALUES(1)"])
+            found += [query(reader, "SELECT (SELECT count(*) FROM parent), count(*) FROM child", base=shop)[0] for reader in cluster]
+        return set(found)
+
+    def while_mixed():
+        c.check((found := outcomes()) == {(2, 0)}, "in the mixed cluster: %s" % found)
+
+    upgrade_under_load(c, cluster, lambda _: {}, while_mixed)
+    c.check((found := outcomes()) == {(1, 1)}, "after the upgrade: %s" % found)
+    c.check(query(cluster[0], "PRAGMA foreign_keys") == [(0,)], "the default database keeps its setting of foreign keys")
+
+
 if __name__ == "__main__":
-    sys.exit(cases.main([from_0_4, from_0_5_with_tokens, from_0_6], cases.Case, cases.arguments(__doc__).parse_args(),
-                        lambda _: None if all(build_released(RELEASED[v]) for v in ("0.4", "0.5", "0.6")) else "this clone lacks the released commits"))
+    sys.exit(cases.main([from_0_4, from_0_5_with_tokens, from_0_6, from_0_7], cases.Case, cases.arguments(__doc__).parse_args(),
+                        lambda _: None if all(build_released(RELEASED[v]) for v in ("0.4", "0.5", "0.6", "0.7")) else "this clone lacks the released commits"))

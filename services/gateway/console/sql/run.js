@@ -117,11 +117,12 @@ export function endpoint() {
  * @param {string} body a JSON array of statements
  * @param {{level?: string, transaction?: boolean, session?: string, key?: string, timeout?: string, asOf?: string, signal?: AbortSignal, onRows?: (rows: number, results: Result[]) => void}} options
  * session: where the last request of a session ended, "" for a new one; without it each request stands for itself.
+ * transaction: false runs the statements independently; without it a request that writes is atomic.
  * key: a second request with it does nothing, and gets the answer of the first
  * @returns {Promise<{results: Result[], error: string, code: string, session: string}>}
  */
-export async function run(body, { level = "weak", transaction = false, session, key, timeout, asOf, signal, onRows } = {}) {
-  const parameters = ["typed", `level=${level}`, transaction && "transaction", session !== undefined && `session=${session}`, timeout && `timeout=${timeout}`, asOf && `as_of=${asOf}`];
+export async function run(body, { level = "weak", transaction, session, key, timeout, asOf, signal, onRows } = {}) {
+  const parameters = ["typed", `level=${level}`, transaction !== undefined && (transaction ? "transaction" : "transaction=false"), session !== undefined && `session=${session}`, timeout && `timeout=${timeout}`, asOf && `as_of=${asOf}`];
   const answer = await request(`${asOf ? "/db/query" : endpoint()}?${parameters.filter(Boolean).join("&")}`, {
     method: "POST", headers: { "Content-Type": "application/json", ...(key ? { "Idempotency-Key": key } : {}) }, body, signal,
   });
@@ -142,6 +143,7 @@ export async function run(body, { level = "weak", transaction = false, session, 
       break;
     }
   }
+  for (const r of reader.results) if (r.code === "ROLLED_BACK") Object.assign(r, { error: "", undone: true });
   const failed = reader.results.find((r) => r.error);
   if (failed) failed.hint = hintOf(answer);
   if (transaction && (reader.error || failed)) for (const r of reader.results) r.undone = r.columns.length === 0 || r.changes > 0;

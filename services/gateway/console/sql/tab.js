@@ -144,7 +144,7 @@ export class SqlTab {
     try {
       if (!isPlan) remember(found.map((s) => s.sql).join(";\n"));
       const { results, error } = await this.runInSession(`[${body.join(",")}]`, writes, {
-        level: this.level.value, transaction, signal: this.running.signal, onRows: (all, results) => {
+        level: this.level.value, transaction: transaction || (this.whole.checked ? undefined : false), signal: this.running.signal, onRows: (all, results) => {
           rows = all;
           growing = results.at(-1);
         },

@@ -8,7 +8,6 @@ import java.util.List;
  * What no pragma reports about a table or index, read from its CREATE statement in sqlite_schema.
  *
  * <p>SQLite has accepted the statement, and the keywords that matter here are reserved, so no grammar is needed.
- * {@link DropGuard} reads the words of a DROP TABLE in the same way.
  */
 final class Definition {
     /** A foreign key's name, which may be null, and its DatabaseMetaData.importedKey... deferrability. */

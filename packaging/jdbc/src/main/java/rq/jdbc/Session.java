@@ -81,7 +81,7 @@ final class Session {
         }
     }
 
-    /** Runs the commands until one fails, in one round trip unless they include COMMIT, ROLLBACK or DROP TABLE. */
+    /** Runs the commands until one fails, in one round trip unless they include COMMIT or ROLLBACK. */
     void run(Call call) throws SQLException {
         locked(() -> {
             try {
@@ -94,13 +94,6 @@ final class Session {
                         call.hasCommitted |= sql.kind == Kind.COMMIT;
                         call.results.add(Result.EMPTY);
                         start = i + 1;
-                    }
-                    DropGuard guard = readOnly ? null : DropGuard.of(sql);
-                    if (guard != null) {
-                        send(call, call.commands.subList(start, i));
-                        guard.check(query -> ask(Request.of(List.of(query)), limits(0, networkMillis))
-                                .results.get(0).rows);
-                        start = i;
                     }
                 }
                 send(call, call.commands.subList(start, call.commands.size()));

@@ -1,0 +1,131 @@
+#include "execute/atomic_request.h"
+
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/cleanup.h"
+#include "execute/unit.h"
+
+static bool enclose(request_run *r) {
+        if (!r->is_enclosed)
+                r->is_enclosed = unit_begin(r);
+        return r->is_enclosed;
+}
+
+bool atomic_request_before_write(request_run *r, bool last) {
+        const bool is_only_write = !r->is_enclosed && last && r->number + 1 == r->count;
+        if (!r->is_atomic || r->c->open.open || is_only_write)
+                return true;
+        r->transaction = enclose(r);
+        return r->transaction;
+}
+
+/* Ends the implicit transaction. Its changes stay in the enclosure. */
+static const char *end_implicit(request_run *r) {
+        if (!RQ_TAKE(r->transaction, false) || r->failed || r->ended)
+                return NULL;
+        const char *problem = unit_keys_problem(r);
+        if (problem == NULL)
+                unit_end_settings(r, true);
+        return problem;
+}
+
+const char *atomic_request_before_control(request_run *r, int *ret_code) {
+        if (!r->is_atomic)
+                return NULL;
+        const char *problem = end_implicit(r);
+        *ret_code = problem != NULL ? SQLITE_CONSTRAINT : SQLITE_ERROR;
+        return problem != NULL || enclose(r) ? problem : unit_end_failed;
+}
+
+static const char *close_enclosure(request_run *r, int *ret_code) {
+        const char *problem = end_implicit(r);
+        const bool keeps = problem == NULL && !r->failed, was_deferred = request_settings_defer_keys(&r->c->settings);
+        *ret_code = problem != NULL ? SQLITE_CONSTRAINT : SQLITE_ERROR;
+        if (!RQ_TAKE(r->is_enclosed, false) || r->error < 0)
+                return problem;
+        if (!unit_end(r, keeps) && keeps)
+                return unit_end_failed;
+        unit_follow_deferral(r, was_deferred, false); /* a pragma after the last COMMIT is for the next transaction */
+        return problem;
+}
+
+const char *atomic_request_before_vacuum(request_run *r, int *ret_code) {
+        if (!r->is_atomic || !r->is_enclosed)
+                return NULL;
+        const char *problem = close_enclosure(r, ret_code);
+        r->is_atomic = problem != NULL;
+        return problem;
+}
+
+const char *atomic_request_end(request_run *r) {
+        int code;
+        if (!r->is_atomic || r->error < 0 || r->again_alone)
+                return NULL;
+        const char *problem = close_enclosure(r, &code);
+        return problem != NULL && r->error >= 0 && !r->again_alone ? request_run_fail_end(r, code, problem) : NULL;
+}
+
+/* --- results --------------------------------------------------------------------------------- */
+
+static bool has_result(const request_run *r, size_t number) {
+        return r->entry->statements[r->first + number]->sql.len > 0;
+}
+
+static void put_error(json_writer *json, error_code code, const char *text) {
+        json_note_cause(json, code);
+        json_error_result(json, text, false);
+}
+
+static void put_failure(const request_run *r) {
+        const statement_failure *f = &r->failure;
+        json_note_code(r->json, f->code);
+        json_note_cause(r->json, f->cause);
+        if (f->has_offset)
+                json_note_offset(r->json, f->offset);
+        json_error_result(r->json, (const char *) r->c->failure_text.data, f->of_query);
+}
+
+static void describe(const request_run *r, bool with_cause, char text[static RUN_PROBLEM_BYTES]) {
+        (void) snprintf(text, RUN_PROBLEM_BYTES, "%s, because statement %zu failed%s%s",
+                        r->is_rolled_back ? "the request was rolled back" : "not run", r->number + 1,
+                        with_cause ? ": " : "", with_cause ? (const char *) r->c->failure_text.data : "");
+}
+
+void atomic_request_answer_briefly(const request_run *r, const char *problem, json_writer *json) {
+        char text[RUN_PROBLEM_BYTES];
+        rq_assert(r->is_rolled_back);
+        if (problem == NULL)
+                describe(r, true, text);
+        put_error(json, problem != NULL ? r->request_code : ERROR_ROLLED_BACK, problem ?: text);
+}
+
+void atomic_request_answer_failure(request_run *r, const char *problem) {
+        const bool is_entry = !r->c->home.is_view && !r->c->home.is_branch;
+        char text[RUN_PROBLEM_BYTES];
+        size_t next = r->number + 1;
+        if (r->is_rolled_back && (r->number > 0 || problem != NULL)) {
+                json_restart(r->json);
+                rq_closep(&r->spill_fd);
+                r->spilled = next = 0;
+                r->lost = false;
+        }
+        if (problem == NULL)
+                describe(r, false, text);
+        /* Many clients report only the first error, so that one has the cause. */
+        for (bool is_first = next == 0; next < r->count; next++) {
+                if (!has_result(r, next))
+                        continue;
+                if (problem != NULL)
+                        put_error(r->json, r->request_code, problem);
+                else if (next == r->number)
+                        put_failure(r);
+                else if (is_first)
+                        atomic_request_answer_briefly(r, NULL, r->json);
+                else
+                        put_error(r->json, ERROR_ROLLED_BACK, text);
+                is_first = false;
+                if (is_entry)
+                        (void) r->flush(r, r->json);
+        }
+}

@@ -1,0 +1,4 @@
+CREATE TABLE new_book(id INTEGER PRIMARY KEY, title TEXT NOT NULL);
+INSERT INTO new_book SELECT id, title FROM book;
+DROP TABLE book;
+ALTER TABLE new_book RENAME TO book;
