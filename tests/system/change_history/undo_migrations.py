@@ -278,7 +278,8 @@ def a_node_with_a_gap(c):
 
 def a_second_question(c):
     """The rows of a dropped table can be checked only once it is back."""
-    node = started(c)
+    node = c.node("n1", "-fk=false")
+    node.wait_ready()
     db = Database(c, node)
     db.write("CREATE TABLE p(id INTEGER PRIMARY KEY)", "CREATE TABLE k(p REFERENCES p)")
     db.write("INSERT INTO p VALUES(1), (2)", "INSERT INTO k VALUES(1), (2)")

@@ -145,7 +145,7 @@ def imports(case):
     case.check(code == 1 and "header=yes or header=no" in err, "the first line may be either: %d %r %r" % (code, out, err))
     code, out, err = s.run(".import words.csv words header=yes\nSELECT first, quote(second) AS q FROM words;\n.import words.csv words\nSELECT count(*) AS n FROM words;\n", "-m", "csv")
     case.check(code == 0 and out == "first,q\nplum,'fig'\n\"NULL\",'\\n'\nn\n4\n", "texts only: %d %r %r" % (code, out, err))
-    code, out, err = s.run("CREATE TABLE jar(label TEXT, weight INTEGER);\n.import --csv --skip 1 jar.csv jar\n.import jar.csv jar\nSELECT * FROM jar;\nCREATE TABLE k(a INTEGER PRIMARY KEY, b);\n.import -skip 1 jar.csv k\n", "-m", "csv")
+    code, out, err = s.run("CREATE TABLE jar(label TEXT, weight);\n.import --csv --skip 1 jar.csv jar\n.import jar.csv jar\nSELECT * FROM jar;\nCREATE TABLE k(a INTEGER PRIMARY KEY, b);\n.import -skip 1 jar.csv k\n", "-m", "csv")
     case.check(code == 1 and out == 'label,weight\nplum,20\nfig,x\nName of the fruit,"Weight,\nin g"\nplum,20\nfig,x\n' and "line 3: " in err, "with and without the first row, which has a line end: %d %r %r" % (code, out, err))
     code, out, err = s.run("DELETE FROM t;\n.import ids.csv t\n.import late.csv t\nSELECT id, name FROM t;\n", "-m", "csv")
     case.check(code == 0 and out == "id,name\n4,x\n5,y\n", "the names of the table's own columns are no row: %d %r %r" % (code, out, err))
