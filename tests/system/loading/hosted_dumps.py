@@ -42,7 +42,7 @@ def routes_of_sqld(c):
         for value, rowid in (("true", 7), ("false", 1)):
             dump = db.http("GET", "/dump?preserve_row_ids=" + value)[1]
             c.check(db.shell(f"DROP TABLE t;\n{dump.decode()}SELECT rowid FROM t;") == (0, b"%d\n" % rowid, ""), f"{name}: {dump}")
-        c.check(db.http("GET", "/dump?preserve_row_ids=yes")[0] == 400, "an unknown value is refused")
+        c.check(db.http("GET", "/dump?preserve_row_ids=maybe")[0] == 400, "an unknown value is refused")
 
 
 def whole_or_nothing(c):

@@ -27,7 +27,7 @@ COLUMNS = [
     (";", ["1,5E-03", "2,25E+05", "3,5"], [0.0015, 225000, 3.5]),
     (";", ["1E+05", "-0,5"], [100000, -0.5]),
     (",", ['"1,234.50"', "1.5E+05"], [1234.5, 150000]),
-    *((";", ["0,5", odd], None) for odd in ("1e5", "1,5E+400", "1,5E-", "1,E+05", "1,5E+05x")),
+    *((";", ["0,5", odd], None) for odd in ("1,5E-", "1,E+05", "1,5E+05x")),
     (",", ['"1,234.50"', "7"], [1234.5, 7]),
     (",", ["1", "NULL", "3"], [1, None, 3]),
     (",", ["0.5", "3.2e-05", "1E-05", "-1.5E10", "1e+22"], [0.5, 3.2e-05, 1e-05, -1.5e10, 1e22]),
@@ -58,6 +58,9 @@ def files_are_read_alike(c):
             db.sql("DROP TABLE IF EXISTS t")
             found = load(db, text.encode(), "t") or [row[0] for row in db.sql("SELECT amount FROM t")]
             c.check(found == stored, f"{load.__name__}: {text!r}: {found}")
+        for odd in ("1e5", "1,5E+400"):
+            error = load(db, f"id;amount\n0;0,5\n1;{odd}\n".encode(), "other")
+            c.check("would become TEXT" in (error or ""), f"{load.__name__}: {odd}: {error}")
         db.sql("DROP TABLE t", "CREATE TABLE t(id, amount REAL)")
         errors = [load(db, b"id;amount\n1;1.200\n", "t", options) for options in ("", "decimal=comma", "ask=no")]
         load(db, FILES[0][0].encode(), "t")

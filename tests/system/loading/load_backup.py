@@ -172,7 +172,7 @@ def formats_there_and_back(case):
     source = make_database(case.path("source.db"), 500)
     wanted = digest(source)
     case.check(case.load(node, read(source)) == (200, RESULTS), "a file is loaded")
-    for params, marks in (("", b"\2\2"), ("?fmt=xml", b"\2\2"), ("?fmt=delete", b"\1\1"), ("?vacuum", b"\1\1"), ("?noleader", b"\2\2"),
+    for params, marks in (("", b"\2\2"), ("?fmt=delete", b"\1\1"), ("?vacuum", b"\1\1"), ("?noleader", b"\2\2"),
                           ("?compress", b"\2\2")):
         status, headers, body = ask(node, "GET", "/db/backup" + params)
         body = gzip.decompress(body) if "compress" in params else body

@@ -193,7 +193,7 @@ def cr_line_endings(c):
     with open(os.path.join(node.work_dir, "f.sql"), "wb") as file:
         file.write(hidden.encode())
     c.check(cause in harness.tool(c, node, os.path.join(node.work_dir, "rqlite"), stdin=".read f.sql\n", env={}).stdout, "as rqlite's shell")
-    c.check(cause in Base(node).ask("POST", "/db/execute", hidden, Content_Type="text/plain").get("X-Rq-Warning"), "a plain text request")
+    c.check(cause in Base(node).ask("POST", "/db/execute", hidden, Content_Type="text/plain").body.decode(), "a plain text request")
 
 
 def warnings_reach_an_owner(c):

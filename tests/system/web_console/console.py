@@ -222,7 +222,7 @@ def data_in_and_out(c):
     b.press(".choice button", "Load")
     b.one(".progress", "Loaded 2 rows")
     c.check(query(node, "SELECT * FROM prices") == [("7", 3.5), ("8", 1.25)], "the rows are stored as they were shown")
-    for name, numbers, shown in (("stock", "", "Warning: column price became TEXT"), ("counted", "qty,price", "Loaded 2 rows")):
+    for name, numbers, shown in (("stock", "", "column qty would become TEXT"), ("counted", "qty,price", "Loaded 2 rows")):
         path = os.path.join(node.work_dir, name + ".csv")
         with open(path, "w", encoding="utf-8") as f:
             f.write(f'item,qty,price\n{name},3,4.5\ncups,"1,500",n/a\n')

@@ -21,6 +21,7 @@ const CHOICES = [
   ["escape", "Escape character", [["", "auto"], ["backslash", "backslash"], ["none", "none"]]],
   ["null", "NULL value", [["", "auto"], ["NULL", "NULL"], ["N/A", "N/A"], ["-", "-"]]],
   ["encoding", "Encoding", [["", "Unicode"], ["latin1", "Western (latin1)"], ["windows-1250", "Central European"], ["windows-1251", "Cyrillic"], ["shift_jis", "Japanese"], ["gb18030", "Chinese"]]],
+  ["ask", "Text among numbers", [["", "refuse"], ["no", "keep (ask=no)"]]],
 ];
 
 /** Whether a load applies a detected notation to a column of this type, as in the store's rows_table.c. @param {string} type */
@@ -57,7 +58,7 @@ export class Preview {
   /** @param {File} file @param {boolean} isCsv */
   async show(file, isCsv) {
     this.file = file;
-    for (const [name, select] of this.choices) select.parentElement.hidden = !isCsv && name !== "decimal";
+    for (const [name, select] of this.choices) select.parentElement.hidden = !isCsv && name !== "decimal" && name !== "ask";
     this.numbers.value = "";
     for (const [, select] of this.choices) select.value = "";
     await this.look();
