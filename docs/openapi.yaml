@@ -9,7 +9,7 @@ info:
   description: |
     rq implements the HTTP API of rqlite v10. Any node serves every request.
     The names after `basic` and `token` are the permissions that a request needs, on nodes with `-auth`.
-    A response has an `X-Rq-Warning` header for a reused `Idempotency-Key`, and for loaded data that rq treats differently from its source.
+    A response has an `X-Rq-Warning` header for loaded data that rq treats differently from its source.
     Every response with a status of 400 or above has an `X-Rq-Error` header, whose value is an `ErrorCode`.
 servers:
   - url: http://localhost:4001
@@ -161,6 +161,7 @@ paths:
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '404': {$ref: '#/components/responses/NotFound'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -317,6 +318,7 @@ paths:
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
         '404': {$ref: '#/components/responses/NotFound'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -1901,6 +1903,7 @@ paths:
       security: [{basic: [branch]}, {token: [branch]}]
       parameters:
         - {$ref: '#/components/parameters/as_of'}
+        - {$ref: '#/components/parameters/complete'}
         - {$ref: '#/components/parameters/level'}
       responses:
         '200':
@@ -2159,6 +2162,7 @@ paths:
         '408': {$ref: '#/components/responses/Late'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -2198,6 +2202,7 @@ paths:
         '408': {$ref: '#/components/responses/Late'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -2369,6 +2374,7 @@ paths:
         '408': {$ref: '#/components/responses/Late'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -2392,6 +2398,7 @@ paths:
         '408': {$ref: '#/components/responses/Late'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '500': {$ref: '#/components/responses/Failed'}
         '501': {$ref: '#/components/responses/Older'}
@@ -3146,6 +3153,7 @@ paths:
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
@@ -3175,6 +3183,7 @@ paths:
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
@@ -3204,6 +3213,7 @@ paths:
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
@@ -3233,6 +3243,7 @@ paths:
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
@@ -3262,6 +3273,7 @@ paths:
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
@@ -3291,6 +3303,7 @@ paths:
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
@@ -3320,6 +3333,7 @@ paths:
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
@@ -3422,6 +3436,7 @@ paths:
         '409': {description: 'The Idempotency-Key was used before, and the first response cannot be repeated: the message says why'}
         '413': {$ref: '#/components/responses/TooLarge'}
         '415': {$ref: '#/components/responses/BadEncoding'}
+        '422': {$ref: '#/components/responses/KeyReused'}
         '429': {$ref: '#/components/responses/Slowed'}
         '503': {$ref: '#/components/responses/Unavailable'}
         '504': {$ref: '#/components/responses/TimedOut'}
@@ -3787,7 +3802,7 @@ components:
       name: as_of
       in: query
       x-rq-extension: true
-      description: 'Uses a [past state](undo.md#querying-historical-data) of the database: a request''s log index, a relative time (`-10m`), or an RFC 3339 timestamp (UTC unless it has an offset). It also needs the permission `past`. If the node has only an earlier state, a fork gets 410, and the `as_of` field of a query or a branch has `incomplete`'
+      description: 'Uses a [past state](undo.md#querying-historical-data) of the database: a request''s log index, a relative time (`-10m`), or an RFC 3339 timestamp (UTC unless it has an offset). It also needs the permission `past`. If the node has only an earlier state, the response is 410. For a time, a query, backup or branch accepts a state that lacks less than a second of changes, and reports `incomplete`'
       schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
     branch:
       name: branch
@@ -3811,7 +3826,7 @@ components:
       description: 'Makes all changes or none. A refusal has an `error` with the code `CONFLICT`, followed by the usual lists'
       schema: {type: boolean}
     undo_force: {name: force, in: query, description: 'Allows the undo to remove [the last copy of values](undo.md#migrations). Without it, such an undo has an `error` with the code `CONFLICT`', schema: {type: boolean}}
-    complete: {name: complete, in: query, x-rq-extension: true, description: 'Responds with 410 instead of an earlier state than `as_of`, or a part of the period. `rq-proxy` then asks the other nodes', schema: {type: boolean}}
+    complete: {name: complete, in: query, x-rq-extension: true, description: 'If true, responds with 410 instead of any earlier state than `as_of`, or a part of the period. `rq-proxy` then asks the other nodes. If false, accepts any earlier state. The default for a log index is true', schema: {type: boolean}}
     undo_to:
       name: to
       in: query
@@ -3859,7 +3874,7 @@ components:
     Idempotency-Key:
       name: Idempotency-Key
       in: header
-      description: 'Makes the request [safe to retry](http-api.md#idempotency-keys): it is applied only once. A different request with the same key gets the first result and a warning; another user gets an error. The [deadline headers](reference/http-api.md#deadline-headers) prevent a late copy of the request from writing'
+      description: 'Makes the request [safe to retry](http-api.md#idempotency-keys): it is applied only once. A different request with the same key gets 422; another user gets an error. The [deadline headers](reference/http-api.md#deadline-headers) prevent a late copy of the request from writing'
       schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[!-~]+$'}
     key_timeout:
       name: key_timeout
@@ -3955,6 +3970,7 @@ components:
   responses:
     NotFound: {description: 'The database, transaction, session, branch or other object does not exist, or has expired. Nothing was done'}
     Conflict: {description: 'The request is not allowed in the current state, and nothing was done. The message says why'}
+    KeyReused: {description: 'The `Idempotency-Key` was first used with a different request. Nothing was done'}
     Moved:
       description: 'With `redirect`: `Location` has the leader''s address, with the same path and query'
       headers:

@@ -29,7 +29,7 @@
 #define HTTP_ROUTES(ROW)                                                                                     \
         ROW(execute,                     "/db/execute",            PREFIX, POST,                             \
             MAY(EXECUTE),                GRANT,                    JSON,   BODY_SQL,  NOTHING,               \
-            STATEMENTS,                  FILE_NAME,                PROXY(WRITE, DATA),                       \
+            STATEMENTS,                  FILE_NAME | NEEDS_NAME,   PROXY(WRITE, DATA),                       \
             STATEMENT)                                                                                       \
         ROW(query,                       "/db/query",              PREFIX, GET | POST,                       \
             MAY(QUERY),                  GRANT,                    JSON,   BODY_SQL,  NOTHING,               \
@@ -88,11 +88,11 @@
             DATABASE,                    PLAIN,                    BY_METHOD)                                \
         ROW(restore,                     "/db/restore",            EXACT,  POST,                             \
             MAY(LOAD) | MAY(PAST),       DB(P(LOAD) | P(PAST)),    TEXT,   4096,      NOTHING,               \
-            DATABASE,                    PLAIN,                    BY_METHOD,                                \
+            DATABASE,                    NEEDS_NAME,               BY_METHOD,                                \
             Q(AS_OF) | Q(FORCE))                                                                             \
         ROW(branch,                      "/db/branches",           EXACT,  POST,                             \
             MAY(BRANCH),                 DB(P(BRANCH)),            TEXT,   BODY_NONE, NOTHING,               \
-            DATABASE,                    PLAIN,                    PROXY(BRANCH_NEW, DATA),                  \
+            DATABASE,                    NEEDS_NAME,               PROXY(BRANCH_NEW, DATA),                  \
             Q(AS_OF) | Q(COMPLETE) | Q(LEVEL))                                                               \
         ROW(branch_list,                 "/db/branches",           EXACT,  GET,                              \
             MAY(BRANCH),                 DB(P(BRANCH)),            TEXT,   BODY_NONE, BRANCHES,              \
@@ -114,7 +114,7 @@
             UNDO)                                                                                            \
         ROW(undo,                        "/db/undo",               EXACT,  POST,                             \
             MAY(LOAD) | MAY(PAST),       DB(P(LOAD) | P(PAST)),    TEXT,   BODY_NONE, NOTHING,               \
-            DATABASE,                    PLAIN,                    BY_METHOD,                                \
+            DATABASE,                    NEEDS_NAME,               BY_METHOD,                                \
             UNDO)                                                                                            \
         ROW(sql,                         "/db/sql",                PREFIX, GET | POST,                       \
             MAY(QUERY),                  ANYBODY,                  JSON,   BODY_SQL,  NOTHING,               \
@@ -154,11 +154,11 @@
             LIBSQL)                                                                                          \
         ROW(backup,                      "/db/backup",             PREFIX, GET,                              \
             MAY(BACKUP),                 DB(P(BACKUP)),            TEXT,   BODY_NONE, NOTHING,               \
-            DATABASE,                    FILE_NAME,                PROXY(DOWNLOAD, DATA),                    \
+            DATABASE,                    FILE_NAME | NEEDS_NAME,   PROXY(DOWNLOAD, DATA),                    \
             COPY | Q(FMT) | Q(VACUUM))                                                                       \
         ROW(backup,                      "/dump",                  EXACT,  GET,                              \
             MAY(BACKUP),                 DB(P(BACKUP)),            TEXT,   BODY_NONE, NOTHING,               \
-            DATABASE,                    PLAIN,                    PROXY(DOWNLOAD, DATA),                    \
+            DATABASE,                    NEEDS_NAME,               PROXY(DOWNLOAD, DATA),                    \
             COPY)                                                                                            \
         ROW(archive,                     "/backup",                EXACT,  GET,                              \
             MAY(BACKUP),                 CLUSTER(ALL),             TEXT,   BODY_NONE, NOTHING,               \
@@ -166,11 +166,11 @@
             Q(COMPRESS) | Q(VACUUM) | Q(ON_ERROR) | Q(NOLEADER) | Q(DATABASES))                              \
         ROW(pages,                       "/db/pages",              EXACT,  POST,                             \
             MAY(BACKUP),                 DB(P(BACKUP)),            TEXT,   PAGE_SUMS, NOTHING,               \
-            DATABASE,                    PLAIN,                    PROXY(DOWNLOAD, MIRROR),                  \
+            DATABASE,                    NEEDS_NAME,               PROXY(DOWNLOAD, MIRROR),                  \
             Q(MIRROR))                                                                                       \
         ROW(load,                        "/db/load",               PREFIX, POST | PUT,                       \
             MAY(LOAD),                   DB(P(LOAD)),              TEXT,   BODY_ANY,  NOTHING,               \
-            DATABASE,                    FILE_NAME,                PROXY(UPLOAD, 0),                         \
+            DATABASE,                    FILE_NAME | NEEDS_NAME,   PROXY(UPLOAD, 0),                         \
             UPLOAD | ROWS)                                                                                   \
         ROW(stats,                       "/db/stats",              EXACT,  GET,                              \
             MAY(STATUS),                 STATISTICS,               JSON,   BODY_NONE, COSTS,                 \
@@ -250,7 +250,7 @@
             RQLITE | Q(LOCAL) | Q(SYNC) | Q(NOLEADER))                                                       \
         ROW(boot,                        "/boot",                  EXACT,  POST | PUT,                       \
             MAY(LOAD),                   DB(P(LOAD)),              TEXT,   BODY_ANY,  NOTHING,               \
-            DATABASE,                    PLAIN,                    PROXY(UPLOAD, 0),                         \
+            DATABASE,                    NEEDS_NAME,               PROXY(UPLOAD, 0),                         \
             UPLOAD)                                                                                          \
         ROW(snapshot,                    "/snapshot",              EXACT,  POST,                             \
             MAY(SNAPSHOT),               CLUSTER(SNAPSHOT),        TEXT,   BODY_NONE, STORE,                 \

@@ -36,6 +36,7 @@ static const char *reason_of(unsigned status) {
         case 413: return "Payload Too Large";
         case 415: return "Unsupported Media Type";
         case 421: return "Misdirected Request";
+        case 422: return "Unprocessable Content";
         case 429: return "Too Many Requests";
         case 431: return "Request Header Fields Too Large";
         case 500: return "Internal Server Error";

@@ -59,16 +59,11 @@ rq_bytes namespace_of_host(rq_bytes host, const char *domain) {
         return rq_bytes_of(name.data, matches ? dot : 0);
 }
 
-rq_bytes namespace_of_socket_path(rq_bytes path) {
-        static const char *const prefixes[] = { "db/", "dev/", "namespace/", "namespaces/", "v1/namespaces/" };
-        while (path.size > 0 && path.data[0] == '/')
-                path = skip(path, 1);
-        for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
-                const size_t size = strlen(prefixes[i]);
-                if (path.size > size && memcmp(path.data, prefixes[i], size) == 0) {
-                        path = skip(path, size);
-                        break;
-                }
-        }
-        return field_take(&path, '/');
+bool namespace_is_socket_path(rq_bytes path) {
+        static const char *const known[] = { "", "v1", "v2", "v3", "v3/socket" };
+        path = field_trim_any(path, "/");
+        for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+                if (rq_bytes_equal(path, rq_bytes_text(known[i])))
+                        return true;
+        return false;
 }

@@ -23,8 +23,9 @@ rq_bytes namespace_host_name(rq_bytes host);
 /* NAME if the host is NAME.domain; otherwise empty. */
 rq_bytes namespace_of_host(rq_bytes host, const char *domain);
 
-/* The segment by which a WebSocket's decoded path may be trying to name a database: the first one, or the one after a
- * prefix such as /db/. */
-rq_bytes namespace_of_socket_path(rq_bytes path);
+/* Whether a WebSocket may be opened at this decoded path, which follows the base URL. Any other one may be an attempt
+ * to name a database. */
+bool namespace_is_socket_path(rq_bytes path);
+#define NAMESPACE_SOCKET_PATH_TEXT "no WebSocket at this path: use /, or /databases/NAME/ to name a database"
 
 #endif

@@ -27,6 +27,7 @@
 #include "database_mark.h"
 #include "json/json_writer.h"
 #include "request/shares.h"
+#include "server/namespace.h"
 #include "server/origin.h"
 #include "request/answers.h"
 #include "request/audit.h"
@@ -250,6 +251,8 @@ static void begin_endpoint(exchange *ex) {
                 problem = DATABASE_TOKEN_IS_FOREIGN("session");
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);
+        else if (endpoint_has(ex->endpoint, TRAIT_NEEDS_NAME) && database_refusal_of_unnamed(ex) != NULL)
+                api_refuse_failed(ex, database_refusal_of_unnamed(ex));
         else if (ex->endpoint->functions->begin != NULL)
                 ex->endpoint->functions->begin(ex);
 }
@@ -583,9 +586,14 @@ static void on_headers(void *arg, http_conn *conn) {
         if (database_request_is_possible(request, path, path_size) &&
             !database_request_take(conn, &path, &path_size, &p, &location))
                 return;
+        p.is_unnamed = p.database_name.size == 0 && request->namespaces.size == 0;
         if (request->method != METHOD_DELETE) /* which ends the session */
                 p.named = named_take_from_path(&path, &path_size);
         if (hrana_socket_is_offered(request)) {
+                if (!namespace_is_socket_path(rq_bytes_of(path, path_size))) {
+                        http_refuse(conn, 404, ERROR_NOT_FOUND, NAMESPACE_SOCKET_PATH_TEXT);
+                        return;
+                }
                 path = socket_path;
                 path_size = sizeof socket_path - 1;
         }

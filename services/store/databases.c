@@ -22,9 +22,11 @@ static void on_output(void *arg, database *d, apply_output *out) {
                 outcomes_note(s, d, out);
                 reads_applied(s->reads, d->options.number);
                 change_links_applied(s->change_links, d->options.number);
-        } else if (router_catalog(s->router)->switches_hash != s->told_catalog.switches_hash) {
-                store_tell_access(s, NULL); /* a switch applies at the gateway before its client gets the result */
         }
+        /* A switch, a new database and the default one's first table apply at the gateway before the client gets the
+         * result. */
+        if (d == NULL || (d == s->db && s->told_access.default_is_unused))
+                store_tell_access(s, NULL);
         stream_report_soon(s, true);
         results_deliver(s->results, d != NULL ? d->options.number : DEFAULT_DATABASE, out);
         if (out->shortage.group != 0)

@@ -238,7 +238,7 @@ static void gateway_down(store *s, ipc_link *link) {
                 return;
         while ((req = request_any(gw)) != NULL) {
                 if (req->kind == REQUEST_READ)
-                        reads_cancel(s->reads, req);
+                        reads_orphan(s->reads, req);
                 else
                         results_cancel(req);
         }

@@ -40,6 +40,7 @@ class World:
         self.counts = Counter()         # {(step, outcome): how often}
         self.rows = Counter()           # {(kind of table, "reverted" or "skipped"): revertible rows}
         self.backups = {}
+        self.has_had_named = False
         self.live = {DEFAULT: Trial(self, DEFAULT, 0, Model(bool(setup.get("fk"))))}
         self.dropped = {}               # {the id of the step that dropped it: Trial}
 
@@ -71,6 +72,7 @@ class Trial:
         self.deployment, self.setup, self.cleanup, self.steps, self.backups = world.deployment, world.setup, world.cleanup, world.steps, world.backups
         self.directory = tempfile.mkdtemp(prefix=os.path.basename(world.directory), dir=world.directory)
         self.base = "/databases/" + name if number else ""
+        world.has_had_named |= bool(number)
         self.history = []
         self.index = number             # The last log index that is known to be applied.
         self.foreign_index = 0          # The entries after its last step and up to this index belong to other databases.
@@ -96,11 +98,13 @@ class Trial:
 
     def request(self, node, method, path, *arguments, **parameters):
         """The routes of a database get its base URL. The path of a session has it already."""
-        return self.deployment.request(node, method, self.base + path if path.startswith("/db/") or path == "/session" else path, *arguments, **parameters)
+        is_of_database = path.startswith("/db/") or path == "/session"
+        base = "/databases/" + self.name if self.world.has_had_named else ""     # Then an empty default database must be named.
+        return self.deployment.request(node, method, base + path if is_of_database else path, *arguments, **parameters)
 
     def command(self, program, node, *words):
         is_local = words[:2] == ("mirror", "wait")      # It reads only the file, and refuses --database.
-        return self.deployment.command(program, node, *(["--database", self.name] if self.number and not is_local else []), *words)
+        return self.deployment.command(program, node, *(["--database", self.name] if self.world.has_had_named and not is_local else []), *words)
 
     def run(self, program, node, *words):
         """The exit status, standard output and standard error of rqctl or rqsql."""

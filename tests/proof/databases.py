@@ -192,7 +192,7 @@ class Lifecycle:
         writes = [op.index for op in self.rng.choice(tenant.workers).history[-50:] if op.kind == APPEND and op.outcome == ACKED and op.index]
         if not writes:
             return None
-        _, document, _ = self._ask("POST", "/%s/db/query" % tenant.name, [SUMMARY], "&level=linearizable&as_of=%d" % self.rng.choice(writes), (200, 410), node)
+        _, document, _ = self._ask("POST", "/%s/db/query" % tenant.name, [SUMMARY], "&level=linearizable&complete=false&as_of=%d" % self.rng.choice(writes), (200, 410), node)
         return document["as_of"]["index"] if document and "error" not in document["results"][0] else None
 
     def _fork_tenant(self, tenant, is_past):

@@ -313,7 +313,7 @@ class Worker:
             return
         write = self.rng.choice(self.placed[-self.rng.choice((3, 30, 3000)):])
         op.key, op.value, op.level = write.key, write.index, "linearizable"     # else this node may not have come to that index yet
-        answer = self.send(op, node, "&as_of=%d" % op.value)
+        answer = self.send(op, node, "&complete=false&as_of=%d" % op.value)
         op.index = answer["as_of"]["index"] if answer else None
 
     def _append(self, op, node):

@@ -46,13 +46,13 @@ static bool is_incomplete(const json_value *state) {
         return flag != NULL && flag->kind == JSON_TRUE;
 }
 
-static void warn_of_earlier_state(rq_bytes index) {
-        (void) fprintf(stderr, "Warning: this node's history lacks the requested state, so changes after request %.*s "
-                               "are missing. Another node may have them.\n", (int) index.size,
-                       (const char *) index.data);
+static void note_earlier_state(rq_bytes index) {
+        (void) fprintf(stderr, "The history has no state at exactly that time. The one after request %.*s lacks less "
+                               "than a second of changes.\n", (int) index.size, (const char *) index.data);
 }
 
-bool moment_send(http_client *http, const http_request *request, http_answer *answer) {
+/* second: the parameter of the second attempt, if no node has the exact state. */
+static bool send_twice(http_client *http, const http_request *request, const char *second, http_answer *answer) {
         RQ_CLEANUP(rq_buf_done) rq_buf path = {0};
         http_request complete = *request;
         if (rq_buf_printf(&path, "%.*s&complete", (int) request->path.size, (const char *) request->path.data) >= 0)
@@ -61,8 +61,15 @@ bool moment_send(http_client *http, const http_request *request, http_answer *an
         if (!moment_is_lacking(answer))
                 return true;
         http_answer_done(answer);
-        http_send(http, request, answer);
+        path.size = 0;
+        if (rq_buf_printf(&path, "%.*s%s", (int) request->path.size, (const char *) request->path.data, second) >= 0)
+                complete.path = rq_buf_bytes(&path);
+        http_send(http, &complete, answer);
         return false;
+}
+
+bool moment_send(http_client *http, const http_request *request, http_answer *answer) {
+        return send_twice(http, request, "&complete=false", answer);
 }
 
 static bool settle(session *s, bool accepts_earlier) {
@@ -70,7 +77,7 @@ static bool settle(session *s, bool accepts_earlier) {
         RQ_CLEANUP(answer_tree_done) answer_tree tree = {0};
         const json_value *root = NULL;
         const http_request request = { .method = "GET", .path = rq_bytes_text("db/query?q=SELECT+1") };
-        const bool is_exact = moment_send(&s->http, &request, &answer);
+        (void) send_twice(&s->http, &request, "", &answer); /* a node accepts a time that is a little off */
         if (answer.status != 200) {
                 session_refused(s, &answer, false);
                 return false;
@@ -84,15 +91,14 @@ static bool settle(session *s, bool accepts_earlier) {
         }
         if (is_incomplete(seen) && !accepts_earlier)
                 return true;
-        /* A proxy may send the next request to a node that lacks this state. A fork always demands the exact one. */
-        (void) snprintf(s->http.view, sizeof s->http.view, "as_of=%.*s%s", (int) index->text.size,
-                        (const char *) index->text.data, accepts_earlier && is_exact ? "&complete" : "");
+        (void) snprintf(s->http.view, sizeof s->http.view, "as_of=%.*s", (int) index->text.size,
+                        (const char *) index->text.data);
         (void) fprintf(stderr, "The database as it was after request %.*s, at ", (int) index->text.size,
                        (const char *) index->text.data);
         text_put_shown(stderr, time->text, false);
         (void) fputs(".\n", stderr);
         if (is_incomplete(seen))
-                warn_of_earlier_state(index->text);
+                note_earlier_state(index->text);
         return true;
 }
 
@@ -145,7 +151,7 @@ static bool make_branch(session *s) {
                 return false;
         const json_value *seen = json_member(root, "as_of"), *index = json_member(seen, "index");
         if (index != NULL && is_incomplete(seen))
-                warn_of_earlier_state(index->text);
+                note_earlier_state(index->text);
         session_advise(s, stderr, "Changes stay in this branch. To return to it: rqsql --branch ");
         (void) fprintf(stderr, "%s\n", strchr(s->http.view, '=') + 1);
         return true;

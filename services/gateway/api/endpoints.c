@@ -41,6 +41,7 @@
 #define PLAIN      0
 #define ONLY_READS TRAIT_ONLY_READS
 #define FILE_NAME  TRAIT_IGNORES_FILE_NAME
+#define NEEDS_NAME TRAIT_NEEDS_NAME
 #define FREES      TRAIT_FREES
 
 #define Q(name) PARAM_BIT(PARAM_##name)

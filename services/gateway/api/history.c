@@ -12,7 +12,7 @@ static void propose(exchange *ex, Rq__HistorySwitch what) {
         uint8_t field[16];
         entry.history = what;
         /* A request that names no database forgets in all of them. */
-        entry.only_default = ex->params.database_name.size > 0 || http_conn_request(ex->conn)->namespaces.size > 0;
+        entry.only_default = !ex->params.is_unnamed;
         cluster_switch(ex, rq_bytes_of(field, rq__sql_entry__pack(&entry, field)), "0.3");
 }
 

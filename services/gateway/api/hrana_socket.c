@@ -6,7 +6,6 @@
 #include "api/hrana_socket.h"
 #include "auth/denials.h"
 #include "base/cleanup.h"
-#include "cluster/catalog_requests.h"
 #include "hrana/results.h"
 #include "hrana/socket_streams.h"
 #include "request/audit.h"
@@ -15,7 +14,6 @@
 #include "request/parsing.h"
 #include "request/permit.h"
 #include "request/shares.h"
-#include "server/namespace.h"
 #include "server/websocket_conn.h"
 
 extern const endpoint_functions hrana_socket_endpoint;
@@ -433,40 +431,8 @@ static void upgrade(exchange *ex) {
         websocket_upgrade(ex->conn, protocol);
 }
 
-static void refuse_path(exchange *ex) {
-        api_refuse(ex, 404, ERROR_NOT_FOUND,
-                   "the path of a WebSocket must begin with /databases/NAME/ to name a database");
-}
-
-static void on_segment_looked_up(exchange *ex, const failure_answer *refusal, const database_catalog *catalog) {
-        if (refusal != NULL)
-                api_refuse_failed(ex, refusal);
-        else if (catalog->count > 0)
-                refuse_path(ex);
-        else
-                upgrade(ex);
-}
-
-/* Any path reaches the default database, as in version 0.3, unless it is evidently meant for a named one. */
-static void complete(exchange *ex) {
-        const http_request *request = http_conn_request(ex->conn);
-        const rq_bytes segment = namespace_of_socket_path(rq_bytes_of(request->target, ex->params.path_bytes));
-        database_name first;
-        if (ex->params.database_name.size > 0 || ex->params.named.size > 0 || request->namespaces.size > 0 ||
-            !hrana_socket_is_offered(request) || !database_name_read(segment, &first) ||
-            strcmp(first.text, DEFAULT_DATABASE_NAME) == 0)
-                upgrade(ex);
-        else if (strcmp(first.text, "database") == 0)
-                refuse_path(ex);
-        else /* a node that has yet to catch up may lack the name */
-                catalog_read(ex, first.text,
-                             ex->gw->access_copy.was_confirmed || ex->params.level.size > 0 ||
-                             ex->params.read_default.is_set ? READ_NONE : READ_LINEARIZABLE,
-                             on_segment_looked_up);
-}
-
 static void gone(exchange *ex) { exchange_free(ex); }
 
 const endpoint_functions hrana_socket_endpoint = {
-        .body = take_bytes, .complete = complete, .drained = on_drained, .gone = gone, .end = end, .recheck = recheck
+        .body = take_bytes, .complete = upgrade, .drained = on_drained, .gone = gone, .end = end, .recheck = recheck
 };

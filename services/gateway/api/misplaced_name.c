@@ -12,8 +12,10 @@ static bool is_in_path(const exchange *ex, rq_bytes names, rq_bytes path) {
         if (path.size <= size || !endpoint_has(e, TRAIT_IGNORES_FILE_NAME))
                 return false;
         for (rq_bytes rest = rq_bytes_of(path.data + size, path.size - size); rest.size > 0;) {
-                const rq_bytes segment = field_take(&rest, '/');
+                rq_bytes segment = field_take(&rest, '/');
                 if (catalog_names_have(names, segment) && !rq_bytes_equal(segment, ex->params.database_name))
+                        return true;
+                if (ex->params.is_unnamed && catalog_names_have(names, field_take(&segment, '.'))) /* shop.db */
                         return true;
         }
         return false;
@@ -45,7 +47,7 @@ static const char *find_problem(const exchange *ex, rq_bytes names, rq_bytes pat
         if (is_in_path(ex, names, path))
                 return "nothing was done: the end of the path cannot select a database. Use the base URL "
                        "/databases/NAME/. If curl -T appended a file name, remove the URL's final slash";
-        if (ex->params.database_name.size == 0 && request->namespaces.size == 0 && is_in_hosts(config, names, request))
+        if (ex->params.is_unnamed && is_in_hosts(config, names, request))
                 return "nothing was done: the host name begins with the name of a database, but does not select it. "
                        "Set -http-database-domain to the rest of the host name, or use the base URL /databases/NAME/ "
                        "(/databases/default/ for the default database)";

@@ -6,6 +6,9 @@
 
 #define BRANCHES "/db/branches/"
 
+/* Writes that arrive together are stored as one state. So on a busy database, hardly any time has an exact state. */
+enum { TIME_TOLERANCE_US = 1000 * 1000 };
+
 static const char *read_as_of(const endpoint *e, uint64_t now_us, params *p) {
         moment m;
         if (!endpoint_takes(e, PARAM_AS_OF) || p->has_branch)
@@ -15,6 +18,10 @@ static const char *read_as_of(const endpoint *e, uint64_t now_us, params *p) {
                        "such as 2026-12-20T16:05:00Z or 2026-12-20T17:05:00+01:00";
         p->as_of_index = m.index;
         p->as_of_us = m.index > 0 || m.clock_us > 0 ? m.clock_us : 1;
+        if (!params_has(p, PARAM_COMPLETE)) {
+                p->complete = true;
+                p->as_of_tolerance_us = m.index == 0 ? TIME_TOLERANCE_US : 0;
+        }
         return NULL;
 }
 

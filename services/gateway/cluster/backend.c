@@ -137,6 +137,17 @@ static bool is_permitted(exchange *ex, uint64_t now_us) {
         return true;
 }
 
+/* Only here is it known whether the statements of /db/request, a transaction or Hrana write. False: it was refused. */
+static bool has_database(exchange *ex) {
+        const operation_request *request = &ex->op->request;
+        const failure_answer *refusal = database_refusal_of_unnamed(ex);
+        if (refusal == NULL || request->statements.size == 0 || request->changes_no_rows ||
+            !(operation_is_write(ex) || request->writes))
+                return true;
+        backend_refuse(ex, FAILED_INVALID, refusal);
+        return false;
+}
+
 /* One limit covers the queues of consensus and the store. A transaction can always be ended. False: it was refused. */
 static bool take_read(exchange *ex) {
         const message_step step = ex->op->request.interactive.step;
@@ -191,7 +202,7 @@ void backend_try_send(exchange *ex) {
         ipc_link *link = backend_link_of(ex);
         if (link == NULL)
                 backend_wait_for_link(ex);
-        else if (is_of_this_epoch(ex) && is_permitted(ex, now_us) && take_read(ex))
+        else if (is_of_this_epoch(ex) && is_permitted(ex, now_us) && has_database(ex) && take_read(ex))
                 send_on(ex, link, now_us);
 }
 

@@ -212,6 +212,7 @@ static rq_err send_read(exchange *ex, ipc_link *link, uint64_t left_us, bool is_
                 .in_read_transaction = request->in_read_transaction,
                 .rights = request->has_own_sql ? (rq_bytes) {0} : permit_rights(ex),
                 .as_of_index = p->as_of_index, .as_of_us = p->as_of_us, .as_of_is_complete = p->complete,
+                .as_of_tolerance_us = p->as_of_tolerance_us,
                 .branch = p->branch, .branch_step = p->branch_step,
                 .branch_step_budget = ex->gw->config->write_step_budget,
                 .session = rq_bytes_text(ex->op->session),

@@ -135,7 +135,13 @@ static void pass_on_json(exchange *ex, const result_header *result, rq_bytes pie
         char token[OPERATION_TOKEN_BYTES];
         http_head head = { .status = 200, .content_type = API_JSON, .served_by = true,
                            .fields = operation_token(ex, result->index, token) };
-        idempotency_check_replay(ex, result->status.first_request);
+        const failure_answer *reuse = idempotency_refusal_of_reuse(result->status.first_request, ex->key.use.request);
+        if (reuse != NULL) { /* known from the first chunk on */
+                if (!result->last)
+                        backend_cancel(ex->gw, ex->id);
+                api_refuse_failed(ex, reuse);
+                return;
+        }
         if (result->last) {
                 char tail[TAIL_BYTES_MAX];
                 size_t tail_size = write_tail(ex, result, tail);

@@ -30,7 +30,7 @@ struct database_names {
         database_list present;                  /* those that are not dropped, */
         uint64_t present_index;                 /* as of this entry; 0: not known */
         uint64_t drop_index;                    /* of the last announcement that changed one of them */
-        bool default_is_read_only;
+        bool default_is_read_only, default_is_unused;
         bool has_caught_up; /* the store has, at some time */
 };
 
@@ -92,6 +92,16 @@ transaction_mode database_transaction_mode(const gateway *gw, uint64_t database)
                                                             : TRANSACTIONS_DEFERRED;
 }
 
+const failure_answer *database_refusal_of_unnamed(const exchange *ex) {
+        static const failure_answer refusal = {
+                .status = 400, .error = ERROR_INVALID_REQUEST,
+                .text = "nothing was done: this request names no database, and only named ones are in use. Use the "
+                        "base URL /databases/NAME/, or pass --database NAME. The default database is named default. "
+                        "rqctl backup --all saves all of them",
+        };
+        return ex->params.is_unnamed && ex->gw->names->default_is_unused ? &refusal : NULL;
+}
+
 bool database_is_read_only(const exchange *ex) {
         return ex->params.database == DEFAULT_DATABASE ? ex->gw->names->default_is_read_only : ex->facts.is_read_only;
 }
@@ -132,6 +142,7 @@ static void take_present(gateway *gw, const Rq__AccessState *state) {
 
 rq_err database_names_announce(gateway *gw, const Rq__AccessState *state, rq_bytes announced) {
         database_names *names = gw->names;
+        names->default_is_unused = state->default_is_unused;
         take_switches(names, state);
         take_present(gw, state);
         if (!state->only_new)

@@ -26,6 +26,9 @@ transaction_mode database_transaction_mode(const gateway *gw, uint64_t database)
 /* For a request whose name was confirmed. Of the default database: as last announced. */
 bool database_is_read_only(const exchange *ex);
 
+/* For a write, a load or a backup. NULL, unless it names no database although only named ones are in use. */
+const failure_answer *database_refusal_of_unnamed(const exchange *ex);
+
 /* Whether this node's store has announced that the database of this number is dropped or purged. */
 bool database_is_dropped(const gateway *gw, uint64_t database);
 

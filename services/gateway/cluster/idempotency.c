@@ -119,13 +119,10 @@ void idempotency_note_statements(exchange *ex) {
         ex->key.use.request = fingerprint_value(&f);
 }
 
-void idempotency_check_replay(exchange *client, uint64_t first_request) {
-        if (key_use_requests_differ(first_request, client->key.use.request))
-                idempotency_warn_reused(client->gw, client->conn);
+const failure_answer *idempotency_refusal_of_reuse(uint64_t first_request, uint64_t request) {
+        static const failure_answer refusal = { .status = 422, .error = ERROR_INVALID_REQUEST,
+                                                .text = IDEMPOTENCY_REUSED_TEXT };
+        return key_use_requests_differ(first_request, request) ? &refusal : NULL;
 }
 
-void idempotency_warn_reused(gateway *gw, http_conn *conn) {
-        warnings_add(gw, conn,
-                     "this Idempotency-Key was first used with a different request, whose result is returned instead "
-                     "of running this one; use a new key for each write");
-}
+void idempotency_warn_reused(gateway *gw, http_conn *conn) { warnings_add(gw, conn, IDEMPOTENCY_REUSED_TEXT); }

@@ -30,8 +30,8 @@ static inline bool idempotency_is_refusal(error_code code) {
         return code == ERROR_DEADLINE_PASSED || code == ERROR_SUPERSEDED;
 }
 
-/* The value depends on the bytes only, not on how they were split. It is not cryptographic: a collision merely omits a
- * warning. Zero-initialize. */
+/* The value depends on the bytes only, not on how they were split. It is not cryptographic: a collision lets a reused
+ * key pass for a retry. Zero-initialize. */
 typedef struct fingerprint {
         uint64_t size;
         uint32_t crc;
@@ -46,10 +46,14 @@ uint64_t fingerprint_value(const fingerprint *f);
 /* Sets ex->key.use.request from its statements, if the request has a key. */
 void idempotency_note_statements(exchange *ex);
 
-/* The client gets a stored response. Warns if that belongs to a different request. first_request: 0: not known. */
-void idempotency_check_replay(exchange *client, uint64_t first_request);
+#define IDEMPOTENCY_REUSED_TEXT                                                                                        \
+        "nothing was done: this Idempotency-Key was first used with a different request. Use a new key for each "      \
+        "write, and the same body for its retries"
 
-/* Warns unconditionally. conn: NULL if the client has been answered already. */
+/* What the client gets instead of a stored response that belongs to a different request. NULL: the two fingerprints
+ * agree, or one is 0. */
+const failure_answer *idempotency_refusal_of_reuse(uint64_t first_request, uint64_t request);
+
 void idempotency_warn_reused(gateway *gw, http_conn *conn);
 
 #endif

@@ -189,17 +189,20 @@ void queue_end_batch(queue_state *q, const batch_end *how) {
         for (queued_write *w; (w = write_queue_next_ended(writes)) != NULL;) {
                 write_error error = {0};
                 exchange *waiter = queue_waiter_of(gw, w);
-                bool mark = w->statement_count == 0;
+                bool mark = w->statement_count == 0, is_reused = false;
                 if (!mark) {
                         if (end.kind == BATCH_DONE && !write_queue_next_result(end.results, &at, &error))
                                 end.kind = BATCH_LOST;
                         if (end.kind == BATCH_LOST && lost_count++ == 0)
                                 lost_from = w->sequence;
+                        is_reused = write_queue_take_reused(&reused, number++);
+                        if (is_reused)
+                                error = (write_error) { .text = rq_bytes_text(IDEMPOTENCY_REUSED_TEXT) };
                         count_end(q, w, end.kind, error);
-                        if (write_queue_take_reused(&reused, number++))
-                                idempotency_warn_reused(gw, waiter != NULL ? waiter->conn : NULL);
                 }
-                if (waiter != NULL)
+                if (waiter != NULL && is_reused && exchange_waits_for(waiter, &for_write))
+                        api_refuse(waiter, 422, ERROR_INVALID_REQUEST, IDEMPOTENCY_REUSED_TEXT);
+                else if (waiter != NULL)
                         tell_waiter(waiter, w, mark ? &done : &end, error);
                 queue_release_user(w);
                 write_queue_free_write(w);

@@ -54,8 +54,10 @@ typedef struct params {
         int64_t retries, trailing_logs;
         uint64_t min_index, min_epoch;
         uint64_t as_of_index, as_of_us;      /* not of the parser: what as_of means (past_request.h) */
+        uint64_t as_of_tolerance_us;         /* likewise */
         unsigned branch_step;                /* likewise: a message_branch_step */
         bool has_min_epoch;                  /* it was min_index=EPOCH.INDEX, as token tells it */
+        bool is_unnamed;                     /* a client has named no database, not even the default one */
         bool database_is_hint;               /* the number is from the cache, and nothing depends on it yet */
         uint32_t base_bytes;                 /* the part of the request's target up to the end of the base URL */
         uint32_t path_bytes;                 /* the same up to the end of the path, which was decoded in place */

@@ -54,12 +54,35 @@ bool hrana_input_has(hrana_input *in, hrana_property property, const hrana_strea
         return holds;
 }
 
-static bool add_to_fingerprint(const hrana_request *request, void *f) { return hrana_fingerprint_add(f, request) >= 0; }
+typedef struct fingerprinting {
+        fingerprint sum;
+        size_t stored_count;
+        int32_t stored[16]; /* the first ids of this body's store_sql requests */
+} fingerprinting;
+
+static bool has_text(const fingerprinting *f, const hrana_sql *sql) {
+        size_t i = 0;
+        while (sql->has_id && i < f->stored_count && f->stored[i] != sql->id)
+                i++;
+        return !sql->has_id || i < f->stored_count;
+}
+
+/* A body that uses SQL which its stream has stored gets no fingerprint: its retry may have to send the text instead. */
+static bool add_to_fingerprint(const hrana_request *request, void *arg) {
+        fingerprinting *f = arg;
+        if (request->kind == HRANA_STORE_SQL && f->stored_count < sizeof f->stored / sizeof f->stored[0])
+                f->stored[f->stored_count++] = request->statement.sql.id;
+        bool is_known = (request->kind != HRANA_EXECUTE && request->kind != HRANA_SEQUENCE) ||
+                        has_text(f, &request->statement.sql);
+        for (uint32_t i = 0; i < request->step_count; i++)
+                is_known &= has_text(f, &request->steps[i].statement.sql);
+        return is_known && hrana_fingerprint_add(&f->sum, request) >= 0;
+}
 
 uint64_t hrana_input_fingerprint(hrana_input *in) {
-        fingerprint f = {0};
+        fingerprinting f = {0};
         if (!in->has_fingerprint && hrana_input_visit(in, add_to_fingerprint, &f))
-                in->fingerprint = fingerprint_value(&f);
+                in->fingerprint = fingerprint_value(&f.sum);
         in->has_fingerprint = true;
         return in->fingerprint;
 }

@@ -63,9 +63,9 @@ static void on_known(void *arg, const call_result *result) {
                 return;
         }
         const rq_err r = hrana_memory_learn(&p->memory, result->document);
-        if (r >= 0)
-                idempotency_check_replay(ex, p->memory.other_request);
-        if (r == RQ_EEXIST)
+        if (r != RQ_EEXIST && p->memory.other_request != 0)
+                hrana_refuse(ex, 422, IDEMPOTENCY_REUSED_TEXT, "SQLITE_MISUSE", ERROR_INVALID_REQUEST);
+        else if (r == RQ_EEXIST)
                 hrana_refuse(ex, 409, KEPT_OF_OTHER_USER_TEXT, "SQLITE_AUTH", ERROR_KEY_OF_OTHER_USER);
         else if (r == RQ_ETOOBIG)
                 hrana_refuse(ex, 409, KEPT_TOO_LARGE_TEXT, "RESULT_LOST", ERROR_RESULT_LOST);

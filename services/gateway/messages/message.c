@@ -252,11 +252,12 @@ static uint8_t *put_pair(uint8_t *p, uint32_t field, uint64_t first, uint64_t se
         return wire_put_bytes(p, field, fields, (size_t) (end - fields));
 }
 
-/* Moment: index 1, clock_us 2, complete 3. It is left out for the current state. */
+/* Moment: index 1, clock_us 2, complete 3, tolerance_us 4. It is left out for the current state. */
 static uint8_t *put_moment(uint8_t *p, const message_query *q) {
-        uint8_t fields[3 * (1 + WIRE_VARINT_BYTES_MAX)];
+        uint8_t fields[4 * (1 + WIRE_VARINT_BYTES_MAX)];
         uint8_t *end = wire_put_number(wire_put_number(fields, 1, q->as_of_index), 2, q->as_of_us);
         end = wire_put_number(end, 3, end != fields && q->as_of_is_complete);
+        end = wire_put_number(end, 4, q->as_of_tolerance_us);
         return wire_put_bytes(p, 15, fields, (size_t) (end - fields));
 }
 

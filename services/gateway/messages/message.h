@@ -103,7 +103,8 @@ typedef struct message_query {     /* the Request of READ and QUERY */
         bool of_catalog;           /* it reads the catalog; export is its CatalogQuery */
         bool for_0_3;              /* the store is of version 0.3 or earlier */
         uint64_t as_of_index, as_of_us; /* both 0: it reads the database as it is */
-        bool as_of_is_complete;         /* no earlier state will do */
+        bool as_of_is_complete;         /* no earlier state will do, */
+        uint64_t as_of_tolerance_us;    /* except one that lacks only changes this shortly before as_of_us */
         rq_bytes branch;           /* its id; empty: none. It has interactive's clock_start_us */
         unsigned branch_step;
         uint64_t branch_step_budget;

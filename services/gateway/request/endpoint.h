@@ -51,6 +51,7 @@ typedef enum endpoint_trait {
         TRAIT_ONLY_READS        = 1 << 0, /* whatever the method */
         TRAIT_IGNORES_FILE_NAME = 1 << 1, /* as in rqlite: curl -T and -O append one to the path */
         TRAIT_FREES             = 1 << 2, /* ends a session, branch or request, so it is admitted above the limits */
+        TRAIT_NEEDS_NAME        = 1 << 3, /* writes, loads or copies: see database_refusal_of_unnamed() */
 } endpoint_trait;
 
 struct endpoint {

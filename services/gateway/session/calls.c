@@ -70,8 +70,12 @@ static void finish(exchange *ex, const call_result *result) {
                         client->op->outcome.reason = FAILED_DATABASE_DAMAGED;
                 if (result->index > client->op->outcome.index)
                         client->op->outcome.index = result->index;
-                idempotency_check_replay(client, result->fields.first_request);
-                own.done(own.arg, result);
+                const failure_answer *reuse = idempotency_refusal_of_reuse(result->fields.first_request,
+                                                                           client->key.use.request);
+                own.done(own.arg, reuse == NULL ? result
+                                                : &(call_result) { .status = reuse->status, .ended = result->ended,
+                                                                   .document = rq_bytes_text(reuse->text),
+                                                                   .fields.error = reuse->error });
         } else if (own.client_id != 0 && own.kind == CALL_BEGIN && !result->ended) {
                 call_discard(ex->gw, ex->params.database, transaction); /* nobody knows its id */
         }
@@ -389,7 +393,9 @@ static void send_within_budget(exchange *ex, response_share *share, rq_bytes sta
 }
 
 void session_call_start(exchange *client, const call *c, call_done *done, void *arg) {
-        exchange *ex = exchange_open_internal(client->gw, exchange_timeout_us(client));
+        const bool is_doomed = (c->kind == CALL_RUN || c->kind == CALL_COMMIT) &&
+                               idle_transactions_is_owed(client->gw, &c->transaction);
+        exchange *ex = is_doomed ? NULL : exchange_open_internal(client->gw, exchange_timeout_us(client));
         if (ex == NULL || prepare(ex, client, c) < 0) {
                 if (ex != NULL)
                         exchange_free(ex);
@@ -450,7 +456,7 @@ bool call_end(const exchange *client, const failure_answer *why) {
         return true;
 }
 
-bool call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
+static bool discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
         exchange *ex = exchange_open_internal(gw, LINK_WAIT_MS * 1000);
         (void) idle_transactions_unwatch(gw, database, transaction);
         if (ex == NULL) { /* the store's idle timeout ends it */
@@ -471,4 +477,12 @@ bool call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
                 return false;
         ipc_link_write_out(store, 0);
         return ipc_link_queued_bytes(store) == 0;
+}
+
+bool call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction) {
+        const rq_uuid id = *transaction;
+        const bool is_sent = discard(gw, database, &id);
+        if (!is_sent)
+                idle_transactions_owe(gw, database, &id);
+        return is_sent;
 }

@@ -78,7 +78,8 @@ bool call_end(const exchange *client, const failure_answer *why);
 exchange *call_of(const exchange *client);
 
 /* Rolls back a transaction, without waiting for the outcome. True: the store gets the rollback, even if this process
- * dies now. Only then may a client of /db/tx be told so, because it can still send a commit. */
+ * dies now. Only then may a client of /db/tx be told so, because it can still send a commit. Otherwise this process
+ * sends no further step of the transaction before it has repeated the rollback. */
 bool call_discard(gateway *gw, uint64_t database, const rq_uuid *transaction);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/cleanup.h"
 #include "base/clock.h"
 #include "request/holding.h"
 
@@ -14,9 +15,15 @@ typedef struct idle_transaction {
         uint64_t database, since_us;
 } idle_transaction;
 
+typedef struct owed_rollback {
+        rq_uuid id;
+        uint64_t database;
+} owed_rollback;
+
 struct idle_transactions {
         rq_table by_id;
         rq_list by_age; /* the oldest first */
+        rq_buf owed;    /* of owed_rollback */
         idle_transaction_end *roll_back;
 };
 
@@ -47,6 +54,7 @@ idle_transactions *idle_transactions_free(idle_transactions *all) {
         while (all->by_id.count > 0)
                 forget(all, oldest(all));
         rq_table_done(&all->by_id);
+        rq_buf_done(&all->owed);
         free(all);
         return NULL;
 }
@@ -85,4 +93,27 @@ bool idle_transactions_unwatch(gateway *gw, uint64_t database, const rq_uuid *id
                 return false;
         forget(all, t);
         return true;
+}
+
+void idle_transactions_owe(gateway *gw, uint64_t database, const rq_uuid *id) {
+        if (gw->idle_transactions != NULL)
+                (void) rq_buf_append(&gw->idle_transactions->owed, &(owed_rollback) { *id, database },
+                                     sizeof(owed_rollback));
+}
+
+bool idle_transactions_is_owed(gateway *gw, const rq_uuid *id) {
+        idle_transactions *all = gw->idle_transactions;
+        if (all->owed.size == 0)
+                return false;
+        ipc_link *store = ipc_connector_link(gw->store);
+        if (store != NULL && ipc_link_queued_bytes(store) == 0) {
+                rq_buf again = RQ_TAKE(all->owed, (rq_buf) {0});
+                owed_rollback one;
+                for (size_t at = 0; at < again.size; at += sizeof one) {
+                        memcpy(&one, again.data + at, sizeof one);
+                        all->roll_back(gw, one.database, &one.id); /* which may owe it again */
+                }
+                rq_buf_done(&again);
+        }
+        return all->owed.size > 0 && memmem(all->owed.data, all->owed.size, id, sizeof *id) != NULL;
 }

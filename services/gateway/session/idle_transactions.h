@@ -16,4 +16,10 @@ void idle_transactions_watch(const exchange *step, const rq_uuid *id);
 /* Returns whether it was there. */
 bool idle_transactions_unwatch(gateway *gw, uint64_t database, const rq_uuid *id);
 
+/* Notes a transaction whose rollback may not have reached the store. */
+void idle_transactions_owe(gateway *gw, uint64_t database, const rq_uuid *id);
+/* Repeats those rollbacks, if the store takes messages again. True: that of this transaction is still owed, so none of
+ * its steps may be sent. */
+bool idle_transactions_is_owed(gateway *gw, const rq_uuid *id);
+
 #endif

@@ -205,8 +205,8 @@ static void complete_step(session_work *w, const call_result *done, session_even
         }
         char cause[384], text[512];
         (void) snprintf(text, sizeof text, "%s. %s", call_failure_text(done, cause, sizeof cause),
-                        may_live ? "The store is too busy to take the rollback: don't commit this transaction, and "
-                                   "run it again from the beginning"
+                        may_live ? "The transaction will be rolled back when the store responds again: run it again "
+                                   "from the beginning"
                                  : "The transaction was rolled back: run it again from the beginning");
         call_result lost = *done;
         lost.status = may_live ? 504 : done->status;

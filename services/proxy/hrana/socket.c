@@ -17,10 +17,6 @@ enum { TOKEN_BYTES_MAX = 4004 }; /* a little more than a node accepts, so that i
 enum { WAITING_BYTES_MAX = 16 * 1024 * 1024 }; /* of requests in the queues; then nothing more is read */
 
 static const char no_memory[] = "rq-proxy could not buffer this message, try again";
-static const stream_failure misplaced = {
-        404, ERROR_NOT_FOUND, "SQLITE_ERROR",
-        "the path of a WebSocket must begin with /databases/NAME/ to name a database",
-};
 
 /* Sends a pipeline without requests. Its status tells whether the node accepts the header lines and the URL. */
 static rq_err start_check(client_socket *s, stream_call_done *done) {
@@ -51,8 +47,7 @@ static void refuse_hello(client_socket *s, const call_response *response, const 
         };
         RQ_CLEANUP(rq_buf_done) rq_buf error = {0};
         RQ_CLEANUP(rq_buf_done) rq_buf message = {0};
-        const bool is_transient =
-                failure != NULL ? failure != &misplaced : response->status == 503 || response->status == 429;
+        const bool is_transient = failure != NULL || response->status == 503 || response->status == 429;
         if (failure == NULL && response->status == 401) {
                 explain_denial(response, text);
                 failure = &unauthorized;
@@ -119,28 +114,6 @@ static void on_hello_checked(void *arg, const call_response *response, const str
         socket_leave(s);
 }
 
-static void swap_prefix(client_socket *s) {
-        const rq_buf prefix = s->scope.prefix;
-        s->scope.prefix = s->suspect;
-        s->suspect = prefix;
-}
-
-/* Status 404: no database has that name, so the path means the default database. */
-static void on_suspect_checked(void *arg, const call_response *response, const stream_failure *failure) {
-        client_socket *s = arg;
-        socket_enter(s);
-        swap_prefix(s);
-        if (failure != NULL || response->status != 404) {
-                refuse_hello(s, response, failure == NULL && response->status == 200 ? &misplaced : failure);
-        } else {
-                rq_buf_done(&s->suspect);
-                s->suspect = (rq_buf) {0};
-                if (start_check(s, on_hello_checked) < 0)
-                        socket_end_overloaded(s, no_memory);
-        }
-        socket_leave(s);
-}
-
 /* A token must not add header lines. The replacements mean the same to a node: it ignores whitespace around a token,
  * and refuses any other such byte. */
 static rq_err put_authorization(rq_buf *fields, rq_bytes token) {
@@ -158,10 +131,7 @@ static void take_hello(client_socket *s, rq_bytes token) {
         s->scope.accepted_us = rq_clock_mono_us();
         header_remove(&s->scope.fields, "authorization");
         const rq_err r = put_authorization(&s->scope.fields, token);
-        const bool is_suspect = s->suspect.size > 0; /* a node looks up names only for a client with credentials */
-        if (is_suspect)
-                swap_prefix(s);
-        if (r < 0 || start_check(s, is_suspect ? on_suspect_checked : on_hello_checked) < 0)
+        if (r < 0 || start_check(s, on_hello_checked) < 0)
                 socket_end_overloaded(s, no_memory);
 }
 
@@ -290,7 +260,6 @@ static void free_socket(client_socket *s) {
                 hrana_texts_done(&s->texts);
         websocket_done(&s->frames);
         scope_done(&s->scope);
-        rq_buf_done(&s->suspect);
         free(s);
 }
 
@@ -376,23 +345,13 @@ static void remove_handshake_fields(client_socket *s) {
                 header_remove(&s->scope.fields, names[i]);
 }
 
-/* As on a node, any path reaches the default database unless it is evidently meant for a named one.
- * Errors: RQ_EINVAL if it begins with /database, RQ_ENOMEM. */
-static rq_err read_suspect(client_socket *s, const traffic *t) {
-        char name[DATABASE_NAME_BYTES_MAX + 1] = "";
+static bool has_known_path(const traffic *t) {
+        char plain[32];
         rq_bytes path, query;
-        if (t->prefix.size > 0 || header_value(rq_buf_bytes(&s->scope.fields), "x-namespace").size > 0)
-                return RQ_OK;
         query_split(t->target, &path, &query);
-        RQ_CLEANUP(rq_freep) char *plain = malloc(path.size + 1);
-        if (plain == NULL)
-                return RQ_ENOMEM;
-        const rq_bytes segment = namespace_of_socket_path(query_decode(path, plain, path.size + 1));
-        if (segment.size > 0 && segment.size < sizeof name)
-                memcpy(name, segment.data, segment.size);
-        if (!database_name_is_valid(name) || strcmp(name, DEFAULT_DATABASE_NAME) == 0)
-                return RQ_OK;
-        return strcmp(name, "database") == 0 ? RQ_EINVAL : rq_buf_printf(&s->suspect, "/databases/%s", name);
+        path = rq_bytes_of(path.data + t->prefix.size, path.size - t->prefix.size);
+        const rq_bytes decoded = query_decode(path, plain, sizeof plain);
+        return (decoded.size > 0 || path.size == 0) && namespace_is_socket_path(decoded);
 }
 
 void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
@@ -403,6 +362,10 @@ void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
         if (protocol == NULL) {
                 http_refuse(conn, 400, ERROR_INVALID_REQUEST,
                             "this path is for WebSockets that speak hrana3-protobuf, hrana3, hrana2 or hrana1");
+                return;
+        }
+        if (!has_known_path(t)) {
+                http_refuse(conn, 404, ERROR_NOT_FOUND, NAMESPACE_SOCKET_PATH_TEXT);
                 return;
         }
         client_socket *s = malloc(sizeof *s);
@@ -417,16 +380,11 @@ void socket_begin(hrana_proxy *h, http_conn *conn, const traffic *t) {
         rq_list_init(&s->streams);
         rq_list_append(&h->sockets, &s->node);
         rq_err r = scope_init(&s->scope, conn, t);
-        if (r >= 0)
-                r = read_suspect(s, t);
         if (r >= 0 && !socket_charge(s, &s->own_bytes, sizeof *s + scope_size(&s->scope) + TOKEN_BYTES_MAX))
                 r = RQ_EFULL;
         if (r < 0) {
                 free_socket(s);
-                if (r == RQ_EINVAL)
-                        http_refuse(conn, misplaced.status, misplaced.error, misplaced.text);
-                else
-                        exchange_refuse(h->proxy, conn, r);
+                exchange_refuse(h->proxy, conn, r);
                 return;
         }
         remove_handshake_fields(s);

@@ -24,7 +24,6 @@ struct client_socket {
         hrana_encoding encoding;
         stream_scope scope;   /* of the handshake, with the token of the last hello */
         stream_call check;    /* asks a node about the handshake or a hello */
-        rq_buf suspect;       /* /databases/SEGMENT, if the path's first segment may be a database's name */
         stream_position start; /* of new streams. Its baton binds them to the named database of the first hello */
         websocket frames;
         struct large_input *converting; /* no other message is taken meanwhile; NULL: none */

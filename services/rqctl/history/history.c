@@ -1,6 +1,7 @@
 /* Whether the nodes keep their past, and having them forget it. */
 #include "base/cleanup.h"
 #include "result_outline.h"
+#include "session/other_databases.h"
 #include "task/documents.h"
 #include "task/tasks.h"
 
@@ -33,7 +34,9 @@ void control_history_off(control *c, int count, char **words) {
 /* Only the chosen database, if there is one. The list is 404 on a node of an older version. */
 static bool vacuum_all(control *c) {
         RQ_CLEANUP(http_answer_done) http_answer answer = {0};
-        bool vacuumed = ask(c, "POST", "db/execute?timeout=24h", "[\"VACUUM\"]");
+        const char *first = is_database_selected(&c->s) ? "db/execute?timeout=24h"
+                                                        : "databases/default/db/execute?timeout=24h";
+        bool vacuumed = ask(c, "POST", first, "[\"VACUUM\"]");
         if (c->s.http.database.name[0] != '\0')
                 return vacuumed;
         http_send(&c->s.http, &(http_request) { .method = "GET", .path = rq_bytes_text("databases") }, &answer);

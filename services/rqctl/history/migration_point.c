@@ -21,7 +21,7 @@ typedef struct record {
 /* as_of 0: now. *ret_row: the first cell of the first row; NULL: there is no row, or no rq_migrations. */
 static bool query(fleet_job *job, uint64_t as_of, const rq_buf *sql, reply *r, const json_value **ret_row) {
         RQ_CLEANUP(rq_buf_done) rq_buf path = {0};
-        const rq_err e = as_of != 0 ? rq_buf_printf(&path, "db/query?as_of=%" PRIu64 "&q=", as_of)
+        const rq_err e = as_of != 0 ? rq_buf_printf(&path, "db/query?complete=false&as_of=%" PRIu64 "&q=", as_of)
                                     : rq_buf_append_text(&path, "db/query?q=");
         if (e < 0 || rq_url_escape(&path, rq_buf_bytes(sql)) < 0)
                 return fleet_fail(job, ERROR_NONE, "out of memory");

@@ -97,10 +97,11 @@ static bool fix_moment(control *c, restore *r) {
         return true;
 }
 
-static bool find_moment(fleet_job *job, const char *as_of, outcome *o) {
+static bool find_moment(fleet_job *job, const restore *all, outcome *o) {
         RQ_CLEANUP(reply_done) reply r = {0};
         char path[PATH_BYTES];
-        (void) snprintf(path, sizeof path, "db/query?q=SELECT+1&as_of=%s", as_of);
+        (void) snprintf(path, sizeof path, "db/query?q=SELECT+1&as_of=%s%s", all->as_of,
+                        all->c->databases.force ? "&complete=false" : "");
         if (job_get(job, rq_bytes_text(path), &r.answer) &&
             answer_tree_read(&r.tree, &r.answer.body, JSON_NO_BLOBS, &r.root) == RQ_OK)
                 o->as_of = document_number(document_find(r.root, "as_of.index"));
@@ -112,7 +113,7 @@ static void find_state(fleet_job *job, void *arg) {
         outcome *o = &r->outcomes[job->index];
         const char *migration = r->c->databases.before_migration;
         const bool is_found = migration != NULL ? migration_point_find(job, migration, &o->as_of)
-                                                : find_moment(job, r->as_of, o);
+                                                : find_moment(job, r, o);
         o->state = !is_found ? STATE_FAILED : migration != NULL && o->as_of == 0 ? STATE_UNCHANGED : STATE_PENDING;
         o->error = job->error;
 }

@@ -49,6 +49,15 @@ static rq_err refuse_incomplete(past_job *job, past_db *db, uint64_t index) {
         return RQ_ECANCELED;
 }
 
+static rq_err check_complete(const database *d, past_job *job, past_db *db, uint64_t index) {
+        if (job->query->as_of == NULL || !job->query->as_of->complete)
+                return RQ_OK;
+        Rq__Moment needed = *job->query->as_of;
+        if (needed.clock_us > needed.tolerance_us)
+                needed.clock_us -= needed.tolerance_us;
+        return past_ask_is_complete(d->files, d->applier, &needed, db) ? RQ_OK : refuse_incomplete(job, db, index);
+}
+
 /* A load saves all pages of the database in its history. Meanwhile the copy is in the log, staged, and in the WAL. */
 static rq_err check_reversible(const database *d, past_job *job, past_db *db) {
         history *h = database_history(d);
@@ -83,9 +92,8 @@ static rq_err read_past(const database *d, past_job *job) {
         rq_err r = past_ask_open(d->files, d->applier, job->query->as_of, 0, &db, &index, job->problem);
         if (r >= 0 && request_export_content(job->query) == RQ__EXPORT__CONTENT_BACKUP)
                 r = check_backup(d, job, db, index);
-        if (r >= 0 && job->query->as_of != NULL && job->query->as_of->complete &&
-            !past_ask_is_complete(d->files, d->applier, job->query->as_of, db))
-                r = refuse_incomplete(job, db, index);
+        if (r >= 0)
+                r = check_complete(d, job, db, index);
         if (r >= 0)
                 r = read_from(d, job, db, index, index);
         (void) past_db_close(db);
@@ -102,6 +110,10 @@ static rq_err make_branch(const database *d, past_job *job) {
                                  job->problem);
         if (r < 0)
                 return r;
+        if ((r = check_complete(d, job, db, index)) < 0) {
+                (void) past_db_close(db);
+                return r;
+        }
         past_ask_time(past_commit(past_db_past(db))->clock_us, time);
         const bool is_complete = past_ask_is_complete(d->files, d->applier, job->query->as_of, db);
         r = branch_new(d->files, d->applier, db, &b);

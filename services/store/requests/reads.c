@@ -318,6 +318,14 @@ void reads_cancel(reads *r, request *req) {
         read_free(r, q);
 }
 
+void reads_orphan(reads *r, request *req) {
+        const read_request *q = RQ_LIST_ENTRY(req, read_request, base);
+        const database *d = q->decoding == NULL ? registry_running(r->registry, q->database) : NULL;
+        if (d != NULL && q->job.query != NULL)
+                transactions_note_orphan(d->transactions, q->job.query);
+        reads_cancel(r, req);
+}
+
 /* --- what the pool says ----------------------------------------------------------- */
 
 static void on_events(void *arg) {

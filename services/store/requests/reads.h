@@ -30,6 +30,8 @@ typedef struct read_ask {
 rq_err reads_start(reads *r, gateway *gw, const read_ask *ask);
 void reads_credit(reads *r, request *req, uint64_t bytes);
 void reads_cancel(reads *r, request *req);
+/* The same because its gateway is gone, which can then not roll back the transaction of a step. */
+void reads_orphan(reads *r, request *req);
 
 /* The router, or any database, has moved on. Continues the reads that wait for the catalog or for all databases. */
 void reads_routed(reads *r);

@@ -3,7 +3,12 @@
 #include <stdlib.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "catalog_names.h"
+#include "disk/repaired_files.h"
+#include "sqlite/connection.h"
+
+enum { LOOK_AGAIN_US = 1000 * 1000 };
 
 /* The numbers of the live databases with this switch, from the position `first` on. NULL: out of memory. */
 static uint64_t *list_with_switch(const database_catalog *c, size_t first, setting_id id, size_t *count) {
@@ -43,6 +48,33 @@ static rq_err send_state(ipc_link *link, Rq__AccessState state, const database_c
         return ipc_link_send(link, IPC_ACCESS_STATE, 0, rq_buf_bytes(&body), rq_buf_bytes(&names));
 }
 
+/* Reading a large schema takes long, so one that has tables is read at most once a second. */
+static bool default_is_empty(store *s) {
+        static const char sql[] = "SELECT NOT EXISTS (SELECT 1 FROM sqlite_schema "
+                                  "WHERE tbl_name NOT LIKE 'sqlite!_%' ESCAPE '!')";
+        const database *d = s->db;
+        auto seen = &s->default_schema;
+        const bool is_current = seen->again_us != 0 && seen->opened_index == d->opened_index &&
+                                applier_schema_index(d->applier) <= seen->schema_index;
+        if (is_current || (!seen->is_empty && rq_clock_mono_us() < seen->again_us))
+                return seen->is_empty;
+        seen->schema_index = applier_lo(d->applier);
+        seen->opened_index = d->opened_index;
+        seen->again_us = rq_clock_mono_us() + LOOK_AGAIN_US;
+        seen->is_empty = connection_get_number(d->status_db, sql) == 1 &&
+                         !repaired_files_are_placeholder(d->options.folder_fd);
+        return seen->is_empty;
+}
+
+/* The catalog may be ahead of the default database, which then lacks tables that are older than all named databases. */
+static bool default_is_unused(store *s, const database_catalog *c) {
+        size_t live = 0;
+        while (live < c->count && c->entries[live].state != DATABASE_LIVE)
+                live++;
+        return live < c->count && s->db->writer != NULL && default_is_empty(s) &&
+               (s->told_access.default_is_unused || router_applied_index(s->router) + 1 >= c->entries[live].number);
+}
+
 /* A gateway may ignore the lists of a store that is catching up or damaged, so it gets whole ones afterwards. */
 void store_tell_access(store *s, ipc_link *new_link) {
         const database_catalog *c = router_catalog(s->router);
@@ -53,11 +85,12 @@ void store_tell_access(store *s, ipc_link *new_link) {
         state.damaged = s->misfit[0] != '\0';
         state.damage = s->misfit;
         state.catching_up = s->first_commit_index == 0 || c->index < s->first_commit_index;
+        state.default_is_unused = !state.damaged && !state.catching_up && default_is_unused(s, c);
         const bool extends = state.damaged == told->damaged && state.catching_up == told->catching_up &&
                              told->index != UINT64_MAX && catalog_extends(c, &s->told_catalog);
         const size_t known_count = extends ? s->told_catalog.count : 0;
-        const bool is_news =
-                !extends || known_count < c->count || state.index != told->index || state.enabled != told->enabled;
+        const bool is_news = !extends || known_count < c->count || state.index != told->index ||
+                             state.enabled != told->enabled || state.default_is_unused != told->default_is_unused;
         if (!is_news && new_link == NULL)
                 return;
         s->told_access = state;

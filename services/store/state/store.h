@@ -39,6 +39,7 @@ typedef struct store {
         store_state furthest;    /* of the database that had the latest entry when the catalog was read */
         uint64_t told_full_hash; /* of the catalog at the last DATABASES_FULL */
         Rq__AccessState told_access;  /* the last ACCESS_STATE */
+        struct { uint64_t schema_index, opened_index, again_us; bool is_empty; } default_schema; /* access_state.c */
         catalog_stamp told_catalog;   /* of the catalog that it described */
         uint64_t first_commit_index; /* that consensus has said in this run; 0: none yet */
         reads *reads;

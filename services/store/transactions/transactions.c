@@ -32,7 +32,7 @@ typedef struct entry {
         bool busy;
         bool continued;          /* a step has followed its BEGIN, so another BEGIN is a late copy */
         bool asked_for_lock;
-        bool doomed;             /* its ROLLBACK has arrived */
+        bool doomed;             /* its ROLLBACK has arrived, or the result of a step was lost */
         const atomic_bool *stop; /* of the step that runs on a reader thread; NULL: none, or its BEGIN */
 } entry;
 
@@ -537,19 +537,25 @@ step_outcome transactions_step(transactions *t, const Rq__Request *query, const 
 
 /* --- on the loop's thread ---------------------------------------------------------------------- */
 
-void transactions_note_arrival(transactions *t, const Rq__Request *query) {
+static void doom(transactions *t, const Rq__Request *query, Rq__Interactive__Step cause) {
         const Rq__Interactive *step = query->interactive;
         rq_uuid id;
-        if (step == NULL || step->step != RQ__INTERACTIVE__STEP__ROLLBACK || step->id.len != RQ_UUID_BYTES)
+        if (step == NULL || step->step != cause || step->id.len != RQ_UUID_BYTES)
                 return;
         memcpy(id.bytes, step->id.data, RQ_UUID_BYTES);
         (void) pthread_mutex_lock(&t->mutex);
         entry *e = find(t, &id);
         if (e != NULL && owner_admits(&e->owner, request_rights(query)) &&
-            (!e->busy || (e->stop != NULL && atomic_load(e->stop))))
+            (cause == RQ__INTERACTIVE__STEP__RUN || !e->busy || (e->stop != NULL && atomic_load(e->stop))))
                 e->doomed = true;
         (void) pthread_mutex_unlock(&t->mutex);
 }
+
+void transactions_note_arrival(transactions *t, const Rq__Request *query) {
+        doom(t, query, RQ__INTERACTIVE__STEP__ROLLBACK);
+}
+
+void transactions_note_orphan(transactions *t, const Rq__Request *query) { doom(t, query, RQ__INTERACTIVE__STEP__RUN); }
 
 void transactions_note_loss(transactions *t, const char *why) {
         (void) pthread_mutex_lock(&t->mutex);

@@ -59,6 +59,10 @@ bool transactions_try(transactions *t, const Rq__Request *query, step_outcome *r
  * step of its transaction runs, unless the ROLLBACK meets a running step that has not been cancelled. */
 void transactions_note_arrival(transactions *t, const Rq__Request *query);
 
+/* To be called by the loop when the gateway that waits for this request is gone. Its client can't know whether a
+ * statement has run, so the transaction can only be rolled back. */
+void transactions_note_orphan(transactions *t, const Rq__Request *query);
+
 /* The database is within its size limit, so later trials measure its growth from a new start. */
 void transactions_reset_trials(transactions *t);
 

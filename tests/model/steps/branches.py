@@ -43,7 +43,7 @@ def branch(trial, step):
     discard(trial)
     trial.cleanup.callback(discard, trial)
     node, entry = trial.node(step), trial.entry(step.get("as_of"))
-    reply = trial.request(node, "POST", "/db/branches", as_of=entry and entry.last)
+    reply = trial.request(node, "POST", "/db/branches", as_of=entry and entry.last, complete=entry and "false")
     if entry and reply.status == 410 and entry.last <= max(trial.killed_at, trial.kept_from.get(node, 0)):
         return "refused: not kept"
     document = trial.require_done("branch", reply).json()

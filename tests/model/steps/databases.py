@@ -78,7 +78,7 @@ def fork(trial, step):
     is_incomplete = False
     if "as_of" in step:
         # History may have only an earlier state. A read says so, and the fork must then be refused.
-        past = trial.request(node, "GET", "/db/query", q="SELECT 1", as_of=entry.last)
+        past = trial.request(node, "GET", "/db/query", q="SELECT 1", as_of=entry.last, complete="false")
         is_incomplete = past.status == 200 and "incomplete" in past.json()["as_of"]
     reply = trial.request(node, "POST", "/databases/%s/fork/%s" % (trial.name, step["name"]), as_of=entry.last if "as_of" in step else None)
     if "as_of" in step and reply.status == 410 and (is_incomplete or entry.last <= max(trial.killed_at, trial.kept_from.get(node, 0)) or trial.setup.get("short_memory")):

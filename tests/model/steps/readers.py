@@ -26,6 +26,9 @@ def as_of(trial, step):
     if "offset" in step:
         wanted, latest = datetime.datetime.fromtimestamp(entry.began, datetime.timezone(datetime.timedelta(minutes=step["offset"]))).isoformat(), entry.first - 1
     reply = trial.request(node, "GET", "/db/backup", as_of=wanted)
+    is_vouched = reply.status == 200 and "offset" not in step
+    if reply.status == 410:
+        reply = trial.request(node, "GET", "/db/backup", as_of=wanted, complete="false")
     if reply.status == 410 and (latest <= max(trial.killed_at, trial.kept_from.get(node, 0)) or trial.setup.get("short_memory")):
         return "refused: not kept"
     index = int(trial.require_done("as-of", reply, parse=False).header("X-Rq-Index"))
@@ -36,6 +39,8 @@ def as_of(trial, step):
         return "skipped"
     expected = next((c.content for c in candidates if c.content == actual), candidates[-1].content)
     content.require_same("as-of", expected, actual)
+    if is_vouched and not any(c.content == actual for c in trial.entries_at(latest)):
+        raise Fault("as-of: an earlier state", "requested %d, got %d" % (latest, index))
     for name, table in list(expected.tables.items())[:2]:
         if table.columns and table.columns[0] != "rowid":
             reply = trial.require_done("as-of", trial.request(node, "POST", "/db/query", ["SELECT * FROM " + quoted(name)], typed=True, as_of=index)).json()

@@ -313,17 +313,20 @@ def states_lost_in_a_crash_are_not_replaced(c):
     for name, at in marks.items():
         # A checkpoint may have saved some of these states after all. Then the result must be complete.
         def has_state(index, name=name):
-            return json.loads(read_in(node, name, "SELECT 1", "&as_of=%d" % index).body)["as_of"]["index"] == index
+            return json.loads(read_in(node, name, "SELECT 1", "&complete=false&as_of=%d" % index).body)["as_of"]["index"] == index
         ctl, filled = ("--database", name), str(at["filled"])
         is_lost = not has_state(at["filled"])
-        state = json.loads(read_in(node, name, "SELECT 1", "&as_of=" + filled).body)["as_of"]
-        branch = json.loads(ask(node, "POST", "/databases/%s/db/branches?as_of=%s" % (name, filled)).body)["as_of"]
+        state = json.loads(read_in(node, name, "SELECT 1", "&complete=false&as_of=" + filled).body)["as_of"]
+        branch = json.loads(ask(node, "POST", "/databases/%s/db/branches?complete=false&as_of=%s" % (name, filled)).body)["as_of"]
         c.check(state.get("incomplete", False) == is_lost and branch == state, "%s: a query and a branch say so: %s %s" % (name, state, branch))
-        timed = json.loads(read_in(node, name, "SELECT 1", "&as_of=" + at["time"]).body)["as_of"]
+        timed = json.loads(read_in(node, name, "SELECT 1", "&complete=false&as_of=" + at["time"]).body)["as_of"]
         c.check((timed["time"], timed.get("incomplete", False)) == (state["time"], is_lost), "%s: also by its time, %s: %s %s" % (name, at["time"], timed, state))
         for run, words in ((rqctl, ("dump", "-")), (rqsql, ("--branch", "new", "SELECT 1"))):
             code, out, err = run(c, node, *ctl, "--as-of", filled, *words)
-            c.check(code == 0 and ("are missing" in err) == is_lost, "%s: %s warns: %s" % (name, words[0], err))
+            c.check((code, "nearest states" in err) == (int(is_lost), is_lost), "%s: %s is exact or refused: %s" % (name, words[0], err))
+        for method, path in (("GET", "query?q=SELECT+1&"), ("GET", "backup?"), ("POST", "branches?")):
+            response = ask(node, method, "/databases/%s/db/%sas_of=%s" % (name, path, filled))
+            c.check(response.status == (410 if is_lost else 200), "%s: %s is exact or refused: %d" % (name, path, response.status))
 
         code, out, err = rqctl(c, node, "database", "fork", name, name + "-a", "--as-of", filled)
         c.check(code == 1 and "another node" in err and read_in(node, name + "-a", "SELECT 1").status == 404 if is_lost

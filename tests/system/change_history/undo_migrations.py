@@ -266,8 +266,8 @@ def a_node_with_a_gap(c):
     wait_for("it has the drop", 60, lambda: there.ask("GET", read % dropped).status == 200)
     signal_all(processes(poor, "rq-store"), signal.SIGKILL)
     wait_for("its store is back", 60, lambda: there.ask("GET", read % dropped).status == 200)
-    has_gap = b"incomplete" in there.ask("GET", read % index).body      # unless a checkpoint came first
-    c.check(there.ask("GET", read % index + "&complete").status == (410 if has_gap else 200), "complete refuses an earlier state")
+    has_gap = b"incomplete" in there.ask("GET", read % index + "&complete=false").body      # unless a checkpoint came first
+    c.check(there.ask("GET", read % index).status == (410 if has_gap else 200), "an earlier state is refused")
     options = ["--alternatives", "127.0.0.1:%d" % leader.http_port, *db.options]
     for run, words in ((rqsql, ["--as-of", str(index), "SELECT * FROM t"]), (rqctl, ["dump", "-", "--as-of", str(index)])):
         code, out, err = run(c, poor, *options, *words)

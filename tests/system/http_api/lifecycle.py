@@ -197,14 +197,13 @@ def socket_paths(c):
         finally:
             s.socket.close()
 
-    c.check(all(reaches_default(at, "/shop/") for at in (node, proxy)), "any path will do, as in version 0.3")
     made(node, "shop")
     for at in (node, proxy):
         for path in ("/", "/v2", "/some/path", "/default", "/shop", "/shop/", "//shop?timeout=1m", "/database/shop/",
                      "/db/other", "/db/shop", "/dev/shop/v2", "/v1/namespaces/shop"):
-            c.check(reaches_default(at, path) == ("shop" not in path), "a WebSocket at " + path)
+            c.check(reaches_default(at, path) == (path in ("/", "/v2")), "a WebSocket at " + path)
         for name in ("db", "database"):
-            c.check(b"/databases/NAME/" in Base(at).ask("POST", "/db/query?%s=shop" % name, [READ]).body, "the warning about ?" + name)
+            c.check(b"/databases/NAME/" in Base(at).ask("POST", "/db/query?%s=shop" % name, [READ]).body, "the refusal of ?" + name)
 
 
 def proxy_reports_a_drop(c):

@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import proxy_form
-from cluster_nodes import execute, led, query
+from cluster_nodes import execute, led, query, wait_for
 from session.hrana import execute as step
 from session.hrana import ready
 
@@ -100,7 +100,7 @@ def usual_requests(c):
 
 
 def reused_keys(c):
-    """On every route and every node: the same request is repeated silently, a different one with a warning."""
+    """On every route and every node: the same request is repeated silently, and a different one is refused."""
     nodes = c.started(3)
     first, other = led(nodes), next(n for n in nodes if n is not led(nodes))
     execute(first, "CREATE TABLE t(v)")
@@ -124,16 +124,16 @@ def reused_keys(c):
         for node, v in ((first, 1), (other, 1), (other, 2), (first, 1)):
             target = json.loads(send(node, "/session", "").body)["path"] + "db/execute" if route == "URL" else route
             response = send(node, target, body(v), "key %d" % number)
-            said.append((response.status, [REUSED in w for w in warnings(response)]))
+            said.append((response.status, REUSED in response.body.decode()))
         rows = query(first, "SELECT count(*), sum(v) FROM t")
-        c.check(said == [(200, []), (200, []), (200, [True]), (200, [])] and rows == [(number + 1, number + 1)], "%s: %s, %s" % (route, said, rows))
-    c.check(proxy_form.either(other, first).log_says(REUSED), "the log")
-    c.check(REUSED in json.loads(send(first, "/db/execute", statements(3), "key 0").body)["warnings"][0], "the body")
-    c.check(warnings(send(first, "/db/execute", [], "key 0")) == [], "asking for the outcome is no reuse")
+        c.check(said == [(200, False), (200, False), (422, True), (200, False)] and rows == [(number + 1, number + 1)], "%s: %s, %s" % (route, said, rows))
+    c.check(send(first, "/db/execute", [], "key 0").status == 200, "asking for the outcome is no reuse")
+    send(first, "/db/execute?queue", statements(3), "key 0")
+    wait_for("the failure of a queued write in the log", 60, lambda: any(REUSED in n.log() for n in nodes))
 
 
 def reused_keys_in_a_batch(c):
-    """Only the queued write that reused its key is warned about."""
+    """Only the queued write that reused its key is refused."""
     node = c.node("a", "-write-queue-batch-size", "3", "-write-queue-timeout", "10m")
     node.wait_ready()
     execute(node, "CREATE TABLE t(v)")
@@ -142,10 +142,10 @@ def reused_keys_in_a_batch(c):
     said = {}
 
     def write(key, v):
-        said[key] = len(warnings(send(node, "/db/execute?queue&wait&timeout=2m", ["INSERT INTO t VALUES(%d)" % v], key)))
+        said[key] = send(node, "/db/execute?queue&wait&timeout=2m", ["INSERT INTO t VALUES(%d)" % v], key).status
 
     c.at_once([(write, "a", 1), (write, "b", 2), (write, "c", 3)])
-    c.check(said == {"a": 0, "b": 1, "c": 0} and query(node, "SELECT sum(v) FROM t") == [(5,)], "%s" % said)
+    c.check(said == {"a": 200, "b": 422, "c": 200} and query(node, "SELECT sum(v) FROM t") == [(5,)], "%s" % said)
 
 
 if __name__ == "__main__":

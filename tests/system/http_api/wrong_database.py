@@ -73,7 +73,7 @@ def names_in_parameters_and_paths(c):
         for request in ("POST /db/load?database=shop", "POST /db/load?database=shpo", "POST /boot?db=shpo", "GET /db/backup?db=shop",
                         "POST /db/history/forget?db=shpo", "DELETE /db/history?db=shpo", "PUT /db/changes?db=shop", "GET /db/changes?db=shop",
                         "PUT /db/foreign-keys?db=shop", "POST /db/tx?db=shop", "POST /session?db=shop", "POST /db/undo?db=shop&from=1",
-                        "PUT /db/load/shop/x.db", "POST /db/load?name=shop", "POST /db/load?name=shpo", "POST /db/load?shop",
+                        "PUT /db/load/shop/x.db", "PUT /db/load/shop.db", "POST /db/load?name=shop", "POST /db/load?name=shpo", "POST /db/load?shop",
                         "POST /boot?into=shop", "GET /db/backup?database=shpo", "PUT /db/foreign-keys?database=shpo",
                         "GET /db/foreign-keys?db=shpo", "DELETE /db/changes?db=shpo", "PUT /db/history?shop",
                         "POST /db/load/shop", "POST /db/execute/databases/shop/", "GET /db/backup/shop"):
@@ -82,9 +82,39 @@ def names_in_parameters_and_paths(c):
         c.check(Base(at).ask("POST", "/db/query/other", [READ]).status == 200, "any other end of the path is ignored")
         c.check(Base(at).ask("GET", "/console/?database=shop").status == 200, "the console has this parameter")
     c.check((root.state(), shop.state()) == before, "a refused request changed a database")
-    for path in ("/db/load/", "/db/load/x.db", "/db/load/shop.db", "/db/load/stdin", "/db/load/dump", "/db/load/default",
+    for path in ("/db/load/", "/db/load/x.db", "/databases/default/db/load/shop.db", "/db/load/stdin", "/db/load/dump", "/db/load/default",
                  "/databases/shop/db/load/dump", "/databases/default/db/load/dump"):
         c.check(node.client().request("PUT", path, WRITE).status == 200, f"curl -T to {path}")
+
+
+def only_named_databases(c):
+    """While the default database has no tables, a request must name it to write to it, load it or copy it."""
+    node = c.node("n1")
+    node.wait_ready()
+    create = "CREATE TABLE t(v)"
+    made(node, "shop")
+    for at in (node, proxy_for(c, node)):
+        root = Base(at)
+        for method, target, body in (("POST", "/db/execute", [create]), ("POST", "/db/execute?queue", [create]), ("POST", "/db/request", [create]),
+                                     ("POST", "/db/request?session", [create]), ("POST", "/db/tx", [create]), ("POST", "/db/load", create), ("POST", "/boot", create),
+                                     ("POST", "/v2/pipeline", {"requests": [{"type": "execute", "stmt": {"sql": create}}]}),
+                                     ("GET", "/db/backup", None), ("GET", "/dump", None)):
+            response = root.ask(method, target, body)
+            c.check(b"names no database" in response.body, f"{target}: {response.status} {response.body[:200]}")
+        s = root.socket()
+        with s.socket:
+            s.hello()
+            said = s.ask({"type": "open_stream"}, *({"type": "execute", "stmt": {"sql": sql}} for sql in ("BEGIN", "SELECT 1", create, "COMMIT")))
+        c.check("names no database" in str(said[3]) and root.values("SELECT count(*) FROM sqlite_schema") == [0], f"a WebSocket: {said}")
+    copy = os.path.join(node.work_dir, "copy.db")
+    result = rqctl(c, node.address(), "backup", copy)
+    c.check(result.returncode == 1 and "--database" in result.stderr and not os.path.exists(copy), f"rqctl: {result}")
+    c.check(rqctl(c, node.address(), "--database", "default", "backup", copy).returncode == 0, "rqctl --database default")
+    Base(node, "default", by_header=True).execute(create)
+    Base(node).execute("DROP TABLE t")
+    wait_for("the refusal after the last table is gone", HANG, lambda: Base(node).ask("GET", "/dump").status == 400)
+    Base(node).json("DELETE", "/databases/shop")
+    Base(node).execute(create)
 
 
 def selectors_must_agree(c):
@@ -315,7 +345,7 @@ def rqctl_finds_the_nodes(c):
     c.check(result.returncode == 0 and Base(follower).json("GET", "/status")["http"]["draining"], f"rqctl drains one node: {result}")
 
 
-TESTS = [names_in_parameters_and_paths, selectors_must_agree, hosts_that_name_a_tenant, retries_spare_the_successor,
+TESTS = [names_in_parameters_and_paths, only_named_databases, selectors_must_agree, hosts_that_name_a_tenant, retries_spare_the_successor,
          positions_belong_to_one_database, a_webhook_hears_of_another_database, a_proxy_for_one_database,
          discovery_stays_with_the_proxy, one_address_for_all_nodes, rqctl_finds_the_nodes]
 

@@ -121,8 +121,8 @@ def a_new_node_calls_nothing_missing(c):
         node = add_node(c, name, "-join", ",".join("127.0.0.1:%d" % port for port in members), "-join-attempts", "1000", *flags, ports=ports)
         wait_for("its gateway", LONG, lambda: ask(node, "GET", "/readyz"))
         expect_unknown(c, Caller(node, basic(ADMIN, ADMIN_PASSWORD)), name)
-        head = Socket(node, path="/shop").head[0]
-        c.check(b" 503 " in head, "%s, a WebSocket whose path may name a database: %r" % (name, head))
+        head = Socket(node, path="/databases/shop/").head[0]
+        c.check(b" 503 " in head, "%s, a WebSocket that names a database: %r" % (name, head))
     forming = (free_port(), free_port())
     c.at_once([(check, "joining", (free_port(), free_port()), [free_port()]),
                (check, "forming", forming, [forming[1], free_port(), free_port()], "-bootstrap-expect", "3")])

@@ -198,6 +198,27 @@ def unknown_writes(c):
 
 
 @proxy_form.direct_only(proxy_form.CHOOSES_NODE)
+def no_commit_after_an_unknown_outcome(c):
+    """The statement fills the socket of a paused store, so the gateway can't hand over the rollback."""
+    node = ready(c)
+    write(node, "CREATE TABLE t(v)")
+
+    def step(path, *statements):
+        answer = node.client().request("POST", "/db/tx" + path, json.dumps(statements) if statements else None)
+        return answer.status, answer.get("X-Rq-Error"), answer.body
+
+    name = "/" + json.loads(step("", "INSERT INTO t VALUES(1)")[2])["transaction"]
+    signal_all(store := processes(node, "rq-store"), signal.SIGSTOP)
+    try:
+        lost = step(name + "?timeout=300ms", ["INSERT INTO t VALUES(?)", "x" * 8_000_000])
+        early = step(name + "/commit?timeout=2s")
+    finally:
+        signal_all(store, signal.SIGCONT)
+    c.check((lost[1], early[0]) == ("OUTCOME_UNKNOWN", 503), "the commit is held back: %s %s" % (lost, early))
+    wait_for("the refusal of the commit", 60, lambda: step(name + "/commit")[1] == "NOT_COMMITTED")
+    c.check(query(node, "SELECT count(*) FROM t") == [(0,)], "nothing was committed")
+
+
 def new_gateway(c):
     """One that doesn't know the cluster yet takes requests, and what they begin is a session all the same."""
     node = ready(c)
@@ -385,4 +406,4 @@ def a_missing_semicolon(c):
 
 
 if __name__ == "__main__":
-    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, unknown_writes, new_gateway, at_another_node, commits_with_a_key, sequences_with_a_key, another_leader, recovered, what_nothing_heeds, lost_words_in_a_rollback, a_missing_semicolon), cases.Case, cases.arguments(__doc__).parse_args()))
+    sys.exit(cases.main((lost_transactions, lost_answers, refusals, by_name, unknown_commits, unknown_writes, no_commit_after_an_unknown_outcome, new_gateway, at_another_node, commits_with_a_key, sequences_with_a_key, another_leader, recovered, what_nothing_heeds, lost_words_in_a_rollback, a_missing_semicolon), cases.Case, cases.arguments(__doc__).parse_args()))

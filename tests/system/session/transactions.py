@@ -134,26 +134,24 @@ def keys(node, client, tally):
         response = client.request("POST", target, json.dumps(sql), {"Idempotency-Key": key})
         return response.status, response.body.decode()
 
-    def repeats(again, first):
-        """Other statements get the first response, and a warning at its end."""
-        return again[0] == first[0] and again[1].startswith(first[1][:-1] + ',"warnings":["this Idempotency-Key was first used with a different request')
-
     execute(node, "CREATE TABLE k(id INTEGER PRIMARY KEY, v UNIQUE)")
-    first = write("one", ["INSERT INTO k(v) VALUES('a')", "INSERT INTO k(v) VALUES('a')"])
-    tally.check("UNIQUE" in first[1] and repeats(write("one", ["INSERT INTO k(v) VALUES('b')"]), first), "a key that was used: %s" % first[1])
-    rows = write("two", ["INSERT INTO k(v) VALUES(random()) RETURNING v"], "/db/request")
+    twice, returning = ["INSERT INTO k(v) VALUES('a')"] * 2, ["INSERT INTO k(v) VALUES(random()) RETURNING v"]
+    first = write("one", twice)
+    tally.check("UNIQUE" in first[1] and write("one", twice) == first and write("one", ["INSERT INTO k(v) VALUES('b')"])[0] == 422, "a key that was used: %s" % first[1])
+    rows = write("two", returning, "/db/request")
     node.stop()
     node.start()
     node.wait_ready()
-    tally.check(repeats(write("two", ["SELECT 1; DELETE FROM k"], "/db/request"), rows), "behind a restart")
+    tally.check(write("two", returning, "/db/request") == rows and write("two", ["SELECT 1; DELETE FROM k"], "/db/request")[0] == 422, "behind a restart")
     tally.check(write("three", ["VACUUM", "INSERT INTO k(v) VALUES('c')"]) == write("three", []), "one that runs alone; no statements: only asks")
     tally.check("nothing was done" in write("four", [])[1] and "nothing was done" in write("four", ["DELETE FROM k"])[1], "asked for before it came")
     tally.check(query(node, "SELECT count(*) FROM k") == [(3,)], "what was done")
     tally.check(write("x" * 129, ["SELECT 1"])[0] == 400, "a key that is too long")
     refused = write("", ["DELETE FROM sqlite_rq_answers"])[1]
     tally.check("is the node's own" in refused, "the table of answers: %s" % refused)
-    large = write("five", ["INSERT INTO k(v) VALUES(zeroblob(100000)) RETURNING v"], "/db/request")
-    tally.check(len(large[1]) > 100000 and "too large to be kept" in write("five", ["SELECT 1; DELETE FROM k"], "/db/request")[1], "a large answer")
+    blob = ["INSERT INTO k(v) VALUES(zeroblob(100000)) RETURNING v"]
+    large = write("five", blob, "/db/request")
+    tally.check(len(large[1]) > 100000 and "too large to be kept" in write("five", blob, "/db/request")[1], "a large answer")
 
 
 def turns(node, client, tally):

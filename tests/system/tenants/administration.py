@@ -177,7 +177,7 @@ def random_restores_follow_a_model(c):
 def an_unsafe_restore_needs_force(c):
     admin = harness.started(c, flags=["-history-limit", "4194304", "-raft-snap-int", "1h"])
     shop = tenant(admin, "shop")
-    for query in ("", "as_of=2099-01-01T00:00:00Z", "as_of=-1s&force=false", "as_of=-1s&dry_run"):
+    for query in ("", "as_of=2099-01-01T00:00:00Z", "as_of=-1s&force=perhaps", "as_of=-1s&dry_run"):
         c.check(shop.request("POST", "/db/restore?" + query).status == 400, query)
     c.check("history starts" in rqctl(c, shop, "database restore shop --as-of -1h --force", 1), "before its creation")
     admin.node.stop()

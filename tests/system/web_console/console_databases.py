@@ -16,8 +16,8 @@ from selenium.webdriver.support.ui import Select
 
 def choose(b, name):
     Select(b.one("select.database")).select_by_value(name)
-    search = "" if name == "default" else "?database=" + name
-    b.wait("the page of " + name, lambda: b.js("location.search === arguments[0] && document.querySelector('select.database')?.value === arguments[1]", search, name))
+    search = ["?database=" + name, *[""] * (name == "default")]
+    b.wait("the page of " + name, lambda: b.js("arguments[0].includes(location.search) && document.querySelector('select.database')?.value === arguments[1]", search, name))
 
 
 @guide_form.plain

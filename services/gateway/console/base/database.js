@@ -6,8 +6,8 @@ const asked = new URLSearchParams(window.location.search).get("database");
 /** "": the default database. */
 export const databaseName = asked === null || asked === "default" ? "" : asked;
 
-/** The path of its base URL, without the final slash. */
-export const basePath = databaseName === "" ? "" : `/databases/${databaseName}`;
+/** The path of its base URL, without the final slash. Only a URL that names the default database can write to an unused one. */
+export const basePath = asked === null ? "" : `/databases/${asked}`;
 
 let mayHaveNamed = true;
 
@@ -28,7 +28,7 @@ export function checkDatabaseName() {
 }
 
 /** The query string of the console's URL for a database. @param {string} name */
-export const searchFor = (name) => (name === "" || name === "default" ? "" : `?${new URLSearchParams({ database: name })}`);
+export const searchFor = (name) => (name === "" ? "" : `?${new URLSearchParams({ database: name })}`);
 
 /** The key under which the browser stores something for this database. @param {string} key */
 export const storageKey = (key) => (databaseName === "" ? key : `${databaseName}/${key}`);
