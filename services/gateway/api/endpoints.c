@@ -61,7 +61,7 @@
 #define UNDO      (Q(FROM) | Q(TO) | Q(TABLES) | Q(TABLE) | Q(STRICT) | Q(PLAN) | Q(FORCE) | Q(COMPLETE))
 #define COPY                                                                                                           \
         (Q(TABLES) | Q(ONLY) | Q(PRESERVE_ROW_IDS) | Q(COMPRESS) | Q(NOLEADER) | Q(AS_OF) | Q(COMPLETE) | Q(BRANCH))
-#define UPLOAD    (Q(ENCODING) | Q(FORCE) | Q(TIMINGS) | Q(CHUNK_KB))
+#define UPLOAD    (Q(ENCODING) | Q(FORCE) | Q(TIMINGS) | Q(SESSION) | Q(CHUNK_KB))
 #define ROWS                                                                                                           \
         (Q(TABLE) | Q(SEPARATOR) | Q(HEADER) | Q(DECIMAL) | Q(NUMBERS) | Q(ESCAPE) | Q(NULL) | Q(ON_ERROR) | Q(ASK) |  \
          Q(PREVIEW))

@@ -1,7 +1,7 @@
 /* Whether the nodes keep their past, and having them forget it. */
 #include "base/cleanup.h"
+#include "client/session/other_databases.h"
 #include "result_outline.h"
-#include "session/other_databases.h"
 #include "task/documents.h"
 #include "task/tasks.h"
 

@@ -72,7 +72,7 @@ DOORS = [
     *[("access_read", "GET", "/access" + path, None, "access") for path in ("", "/users", "/export")],
     *[("access_change", method, "/access" + path, b"{", "access") for method, path in (("PUT", ""), ("POST", "/diff"), ("POST", "/import"), ("POST", "/tokens"))],
     ("requests", "DELETE", "/requests/1", None, "all"), ("database_change", "DELETE", "/databases/absent", None, "all"),
-    ("load", "POST", "/db/load?fmt=csv&table=t", b"x\n1\n", "load"), ("load", "POST", "/db/load?fmt=json&table=t", b'[{"x":1}]', "load"),
+    ("load", "POST", "/db/load?table=t", b"x\n1\n", "load"), ("load", "POST", "/db/load?table=t", b'[{"x":1}]', "load"),
 ]
 OPEN_ROWS = {"hrana_socket", "hrana_version", "console_bare", "server_version", "health", "home", "root"}
 ONLY_ADMIN = [{"username": "admin", "password": "the admin's password", "perms": ["all"]}, {"username": "*", "perms": ["ready"]}]
@@ -441,7 +441,7 @@ def monitoring_shows_no_rows(c):
     for owner in (admin, admin.within("shop")):
         owner.sql("CREATE TABLE classified(x UNIQUE)", "INSERT INTO classified VALUES('classified')")
         owner.request("POST", "/db/execute?queue&wait", ["SELECT json_extract('{}', x) FROM classified", "INSERT INTO classified SELECT * FROM classified"])
-        owner.request("POST", "/db/load?fmt=csv&table=classified", b"x\nclassified\n")
+        owner.request("POST", "/db/load?table=classified", b"x\nclassified\n")
         owner.json("POST", "/db/tx", ["SELECT * FROM classified"])
     monitor = admin.member("monitor", permissions=["status", "ui"])
     for target in ("/status", "/databases/shop/status", "/metrics", "/debug/vars", "/consistency", "/nodes", "/databases", "/console/figures/0"):

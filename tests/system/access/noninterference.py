@@ -187,9 +187,9 @@ SQL_ROUTES = {
     "legacy": post("/", lambda statements: {"statements": statements}),
 }
 OTHER_ROUTES = {path: get(path) for path in (
-    "/db/backup", "/db/backup?fmt=sql", "/db/backup?fmt=sql&tables=secret", "/db/undo?index={first}",
+    "/db/backup", "/db/backup?fmt=sql", "/db/backup?fmt=sql&tables=secret", "/db/undo?from={first}",
     "/db/foreign-keys/check", "/db/stats", "/info", "/export/0", "/access/me", "/access/export", "/requests")}
-OTHER_ROUTES |= {path: post(path, lambda _: b"") for path in ("/db/branches", "/db/pages", "/db/undo?index={first}")}
+OTHER_ROUTES |= {path: post(path, lambda _: b"") for path in ("/db/branches", "/db/pages", "/db/undo?from={first}")}
 OTHER_ROUTES |= {path: lambda user, _, __, path=path: [harness.Caller(user.node, user.authorization).request("GET", path)]
                  for path in ("/databases", "/databases/shop", "/databases/other", "/databases/other/db/query?q=SELECT+*+FROM+mine", "/metrics", "/debug/vars")}
 # doors.py fails unless it lists every endpoint.

@@ -287,14 +287,14 @@ def unclear_requests(c):
             ("/databases/shop/db/execute", "default", 400), ("/databases/default/db/execute", "shop", 400),
             ("/db/execute", "", 400), ("/db/execute", "shop\r\nX-Namespace: default", 400), ("/db/execute", "s" * 300, 400),
             ("/databases/shop/db/execute?transacton", None, 400), ("/db/execute?level=wek", "shop", 400),
-            ("/databases/shop/db/execute?transaction=false", None, 400), ("/databases/default/db/execute?timeout=1s&timeout=2s", None, 400)):
+            ("/databases/shop/db/execute?transaction=perhaps", None, 400), ("/databases/default/db/execute?timeout=1s&timeout=2s", None, 400)):
         response = default.ask("POST", target, [WRITE], **({} if header is None else {"X_Namespace": header}))
         c.check(response.status == status, "%s with %r: %s %s" % (target, header, response.status, response.body))
     for path in ("/databases", "/databases/", "//databases/shop/", "/session/1/databases/shop/"):
         c.check(b" 400 " in Socket(node, path=path).head[0], "a WebSocket at " + path)
     c.check((default.state(), shop.state()) == before, "a refused request changed a database")
     c.check(b"did you mean 'transaction'" in shop.ask("POST", "/db/execute?transacton", [WRITE]).body, "the refusal suggests the parameter")
-    c.check(default.ask("POST", "/db/query?foo", [READ], X_Namespace="default").status == 200, "X-Namespace: default is as lenient as before")
+    c.check(default.ask("POST", "/db/query?foo", [READ], X_Namespace="default").status == 400, "the default database is as strict")
     for b in (Base(node, "default"), Base(node, "default", by_header=True)):
         c.check(b.values(READ) == [default.secret], "the name default")
     c.check(shop.secret.encode() in shop.ask("POST", "//db/query", [READ]).body, "a base URL to which the client adds a slash")
