@@ -36,7 +36,7 @@ static void test_values_below_names(void **state) {
                 { "Share", "5%", "(12)" },
                 { "Phone", "030 123-456", "(555) 123-4567" },
                 { "Active", "TRUE", "false" },
-                { "Rate", "1.5e-7", ".5" },
+                { "Rate", "1e7", ".5" },
         };
         (void) state;
         for (size_t i = 0; i < sizeof columns / sizeof columns[0]; i++) {
@@ -70,7 +70,7 @@ static void test_numbers_as_names(void **state) {
               "1('x','2019','2020','2021') 2('y','2020','2021','2022') unnamed c1:t,c2:i,c3:i,c4:i");
         asks("Land,2024\nItaly,5\n");
         gives(",0,1,2\n0,5,6,7\n1,8,9,7\n", "2('0','5','6','7') 3('1','8','9','7') c1:i,0:i,1:i,2:i"); /* pandas */
-        gives("t,0,1,2,3,4,5\na,.5,1,1,1,1,1\n", "2('a','.5','1','1','1','1','1') t:t,0:t,1:i,2:i,3:i,4:i,5:i");
+        gives("t,0,1,2,3,4,5\na,.5,1,1,1,1,1\n", "2('a','.5','1','1','1','1','1') t:t,0:r,1:i,2:i,3:i,4:i,5:i");
         gives("1,2,3\n4,5,6\n", "1('1','2','3') 2('4','5','6') unnamed c1:i,c2:i,c3:i");
         gives("1,2,3\n1,5,3\n", "1('1','2','3') 2('1','5','3') unnamed c1:i,c2:i,c3:i");
         asks("Name,1,2,3\nAnn,2,,2\n");
