@@ -69,13 +69,24 @@ static void play_transfer(world *w) {
         }
 }
 
+static void ask_weakly(world *w, unsigned node, bool write) {
+        if (!w->nodes[node]->witness && w->nodes[node]->paused_until_us <= w->now_us)
+                (void) clients_ask(w, node, write, DRIVER_READ_WEAK, CLIENT_NONE);
+}
+
+/* The usual clients would soon all wait for their writes at the old leader, so the play has its own. */
 static void play_rejected(world *w) {
-        if (w->duels.step++ > 0) {
+        enum { STEPS = 24 };
+        duels *d = &w->duels;
+        if (d->step == STEPS) {
                 end_play(w);
                 return;
         }
-        net_set_rejecting(w, w->duels.target, true);
-        plan_step(w, w->tuning.election_us + world_random(w, 2 * w->tuning.election_us));
+        if (d->step++ == 0)
+                net_set_rejecting(w, d->target, true);
+        ask_weakly(w, d->rival, true);
+        ask_weakly(w, d->target, false);
+        plan_step(w, w->tuning.election_us / 16);
 }
 
 /* Slower by and by, or it loses its role for that alone. */

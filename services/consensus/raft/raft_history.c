@@ -128,7 +128,7 @@ static uint64_t measured(const raft *r, const raft_peer *p, raft_measure measure
         case RAFT_MEASURE_LEASE:
                 return p->lease_until_us;
         case RAFT_MEASURE_NEARNESS: /* a member that isn't measured yet counts as near */
-                return UINT64_MAX - p->pace.round_trip_us;
+                return UINT64_MAX - p->pace.distance_us;
         }
         return 0;
 }

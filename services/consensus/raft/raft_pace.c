@@ -82,8 +82,11 @@ void raft_pace_replied(raft *r, raft_peer *p, uint64_t round) {
         raft_pace *pace = &p->pace;
         if (pace->timed_round == 0 || round < pace->timed_round)
                 return;
-        if (round == pace->timed_round) /* otherwise that one was lost */
-                pace->round_trip_us = estimate(r, pace->round_trip_us, r->now_us - pace->timed_us);
+        if (round == pace->timed_round) { /* otherwise that one was lost */
+                const uint64_t sample_us = r->now_us - pace->timed_us;
+                pace->distance_us = raft_min(sample_us, pace->round_trip_us);
+                pace->round_trip_us = estimate(r, pace->round_trip_us, sample_us);
+        }
         pace->timed_round = 0;
 }
 

@@ -23,6 +23,7 @@ typedef struct raft_flight {
 /* The leader's heartbeats to one member: raft_pace.c. */
 typedef struct raft_pace {
         uint64_t round_trip_us;
+        uint64_t distance_us;           /* the same without a single slow reply, which mustn't delay a failover */
         uint64_t timed_round, timed_us; /* the heartbeat that is being timed; round 0: none */
         bool is_replica;
         uint64_t interval_us;

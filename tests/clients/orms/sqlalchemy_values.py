@@ -29,7 +29,7 @@ def results(engine, integer):
     with Session(engine) as session, session.begin():
         session.get_one(Post, LARGE + 1).size = 2**63 - 1
         session.execute(insert(Post), [{"id": 1, "size": LARGE}, {"id": 2, "size": -LARGE}])
-    with Session(engine) as session, check.assertRaises((OverflowError, ValueError, exc.StatementError)):
+    with Session(engine) as session, check.assertRaises((OverflowError, exc.StatementError)):
         session.get(Post, 2**63)
     pandas.DataFrame({"id": [LARGE, 1]}).to_sql("frame", engine, index=False, dtype={"id": integer})
     with engine.connect() as connection:
@@ -41,9 +41,9 @@ def results(engine, integer):
 check.assertEqual(results(database.engine, Int64), results(create_engine("sqlite://"), Integer))
 
 for rows in ({"n": LARGE}, {"n": -2**53 - 1}, [{"n": 1}, {"n": LARGE}]):
-    with check.assertRaisesRegex(Exception, "this driver rounds"), database.engine.begin() as connection:
+    with check.assertRaises(OverflowError), database.engine.begin() as connection:
         connection.execute(text("INSERT INTO frame VALUES(:n)"), rows)
 for method in (None, "multi"):
-    with check.assertRaisesRegex(Exception, "this driver rounds"):
+    with check.assertRaises(OverflowError):
         pandas.DataFrame({"id": [1, LARGE]}).to_sql("frame", database.engine, index=False, if_exists="append", method=method)
 check.assertEqual(pandas.read_sql("SELECT id FROM frame", database.reader)["id"].tolist(), [LARGE, 1])

@@ -279,6 +279,20 @@ static void test_steady_reads_renew_a_short_lease(void **state) {
         network_free(w);
 }
 
+static void test_the_lease_follows_the_distance(void **state) {
+        (void) state;
+        network *w = three_with_short_lease();
+        const uint64_t round_trip_us = HEARTBEAT / 2;
+        for (int i = 0; i < 4; i++) {
+                (void) read_at(w, 1, false);
+                const uint64_t asked_us = w->wire[0].message.heartbeat.lease_us;
+                assert_int_equal(asked_us, i < 2 ? w->lease_min_us : 4 * round_trip_us); /* one slow reply is ignored */
+                w->now_us += round_trip_us;
+                settle(w);
+        }
+        network_free(w);
+}
+
 /* A voter of 0.7 grants nothing, and one with shorter timeouts grants less than it is asked for. */
 static void test_a_lease_lasts_as_long_as_it_was_granted(void **state) {
         (void) state;
@@ -455,6 +469,7 @@ int main(void) {
                 cmocka_unit_test(test_a_refused_connection_ends_no_lease),
                 cmocka_unit_test(test_a_refused_follower_grants_no_vote_during_the_lease),
                 cmocka_unit_test(test_steady_reads_renew_a_short_lease),
+                cmocka_unit_test(test_the_lease_follows_the_distance),
                 cmocka_unit_test(test_a_lease_lasts_as_long_as_it_was_granted),
                 cmocka_unit_test(test_no_lease_during_a_transfer),
                 cmocka_unit_test(test_a_follower_asks),

@@ -84,7 +84,7 @@ static void duplicate_names(void **state) {
                 for (int row = 0; row < 2; row++) {
                         json_row(w);
                         for (int i = 1; i <= 5; i++)
-                                json_cell_integer(w, i * (row + 1));
+                                json_cell_integer(w, i == 3 ? 1 : i * (row + 1));
                 }
                 json_rows_end(w, 0);
                 check_end(w, associative ? "{\"results\":[{\"types\":{\"B\":\"integer\",\"a\":\"integer\","
