@@ -430,7 +430,8 @@ static void long_numbers(void **state) {
                 int digits;
                 const char *problem;
         } sizes[] = {
-                { 300, "" }, { 4000, "invalid number " }, { 4097, "invalid JSON body" }, { 70000, "invalid JSON body" }
+                { 300, "the integer " }, { 4000, "invalid number " }, { 4097, "invalid JSON body" },
+                { 70000, "invalid JSON body" }
         };
         (void) state;
         for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++)
