@@ -6,7 +6,6 @@
 #include "kept_answer.h"
 #include "record.h"
 #include "request/answers.h"
-#include "request/warnings.h"
 
 enum { CLOCK_SKEW_US = 60 * 1000 * 1000 }; /* allowed between the node that told the time and this one */
 
@@ -124,5 +123,3 @@ const failure_answer *idempotency_refusal_of_reuse(uint64_t first_request, uint6
                                                 .text = IDEMPOTENCY_REUSED_TEXT };
         return key_use_requests_differ(first_request, request) ? &refusal : NULL;
 }
-
-void idempotency_warn_reused(gateway *gw, http_conn *conn) { warnings_add(gw, conn, IDEMPOTENCY_REUSED_TEXT); }

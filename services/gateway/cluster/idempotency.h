@@ -54,6 +54,4 @@ void idempotency_note_statements(exchange *ex);
  * agree, or one is 0. */
 const failure_answer *idempotency_refusal_of_reuse(uint64_t first_request, uint64_t request);
 
-void idempotency_warn_reused(gateway *gw, http_conn *conn);
-
 #endif

@@ -75,8 +75,12 @@ void load_succeed(load *l, rq_bytes results) {
                 on_loaded(client);
                 return;
         }
-        if (client != NULL && key_use_requests_differ(l->first_request, fingerprint_value(&l->request)))
-                idempotency_warn_reused(l->gw, client->conn);
+        const failure_answer *reuse = idempotency_refusal_of_reuse(l->first_request, fingerprint_value(&l->request));
+        if (reuse != NULL) {
+                load_send_error(l, reuse->status, reuse->error, reuse->text);
+                load_free(l);
+                return;
+        }
         if (client != NULL && l->mode == LOAD_BOOT)
                 http_answer(load_leave_client(l), &(http_head) { .status = 200 }, (rq_bytes) {0}, (rq_bytes) {0});
         else if (client != NULL)

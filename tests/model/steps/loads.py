@@ -173,7 +173,7 @@ def restore_in_place(trial, step):
     node, entry = trial.node(step), trial.entry(step["as_of"])
     if not entry:
         return "skipped"
-    past = trial.request(node, "GET", "/db/query", q="SELECT 1", as_of=entry.last)
+    past = trial.request(node, "GET", "/db/query", q="SELECT 1", as_of=entry.last, complete="false")
     reply = trial.request(node, "POST", "/db/restore", as_of=entry.last)
     if reply.status == 410 and (past.status == 410 or "incomplete" in past.json()["as_of"] or trial.setup.get("short_memory")):
         trial.verify("refused restore")
