@@ -42,18 +42,18 @@ def run(command, text, folder):
     return done.returncode, done.stdout.decode(), done.stderr.decode()
 
 
-def by_both(program, name, text, folder):
+def by_both(program, text, folder, bails):
     """Returns what came of it, by sqlite3 and by rqsql: exit status, output and database; and the errors of rqsql."""
     ours, theirs = os.path.join(folder, "ours"), os.path.join(folder, "theirs")
     os.makedirs(ours)
     os.makedirs(theirs)
-    wanted = run(["sqlite3", "-batch", "../their.db"], text, theirs)
+    wanted = run(["sqlite3", "-batch", *(["-bail"] if bails else []), "../their.db"], text, theirs)
     empty = os.path.join(folder, "empty.db")
     db = sqlite3.connect(empty)
     db.execute("VACUUM")
     db.close()
     run([*program, ".restore " + empty], "", folder)
-    got = run([*program, "-batch", "-list", "-noheader"], text, ours)
+    got = run([*program, "-batch", "-list", "-noheader", *([] if bails else ["-cmd", ".bail off"])], text, ours)
     run([*program, ".backup our.db"], "", folder)
     return (*wanted[:2], content(os.path.join(folder, "their.db"))), (*got[:2], content(os.path.join(folder, "our.db"))), got[2]
 
@@ -70,7 +70,11 @@ def all_scripts(case):
         if case.args.script not in name:
             continue
         with tempfile.TemporaryDirectory() as folder:
-            wanted, got, errors = by_both(program, name, text, folder)
+            wanted, got, errors = by_both(program, text, folder, bails=False)
+        if wanted[0] != 0 and not reason:
+            with tempfile.TemporaryDirectory() as folder:
+                stopped = by_both(program, text, folder, bails=True)
+            case.check(stopped[0] == stopped[1], "%s, up to its first error:\n  sqlite3 %r\n  rqsql   %r\n  %s" % (name, *stopped))
         count += 1
         if reason:
             case.check(wanted != got, "%s: it doesn't differ any more" % name)
