@@ -85,8 +85,6 @@ enum CompareDifference {
                     r -> c.createStatement().execute("INSERT INTO parent VALUES (2, 2)"), r -> r,
                     r -> c.getHoldability()),
             "false, [], 1", "false, [[2]], 2"),
-    INVALID_TEXT("Hrana's text is UTF-8, so other text arrives as its bytes",
-            c -> row(c, "SELECT CAST(x'ff' AS TEXT)").getObject(1) instanceof byte[], "true", "false"),
     SIGNED_NUMBERS("Every numeric column is signed, whatever the name of its type",
             c -> row(c, "SELECT cast(-1 as bigint)").getMetaData().isSigned(1), "true", "false"),
     CAST_TYPES("A column that is a CAST has its type in upper and lower case alike, and a longer expression doesn't",

@@ -156,8 +156,8 @@ final class Response {
     }
 
     private Object readValue() throws IOException {
-        String[] typeAndText = {"", ""};
-        readMembers(name -> typeAndText[name.equals("type") ? 0 : 1] = json.getText());
+        String[] typeAndText = {"", "", ""};
+        readMembers(name -> typeAndText[name.equals("type") ? 0 : name.equals("is_text") ? 2 : 1] = json.getText());
         String text = typeAndText[1];
         switch (typeAndText[0]) {
             case "null":
@@ -169,7 +169,8 @@ final class Response {
             case "text":
                 return text;
             case "blob":
-                return Base64.getDecoder().decode(text);
+                byte[] bytes = Base64.getDecoder().decode(text);
+                return typeAndText[2].equals("true") ? new InvalidText(bytes) : bytes;
             default:
                 throw new JsonParseException(json, "a value has an unknown type");
         }

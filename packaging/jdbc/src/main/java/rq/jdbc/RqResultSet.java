@@ -63,6 +63,10 @@ final class RqResultSet extends LabeledResultSet {
     }
 
     private Object value(int index) throws SQLException {
+        return InvalidText.decoded(storedValue(index));
+    }
+
+    private Object storedValue(int index) throws SQLException {
         requireOpen();
         int offset = RqResultSetMetaData.offsetOf(index, columns);
         Object[] values = currentRow();
@@ -238,7 +242,8 @@ final class RqResultSet extends LabeledResultSet {
 
     @Override
     public byte[] getBytes(int index) throws SQLException {
-        return Values.bytes(value(index));
+        Object stored = storedValue(index);
+        return Values.bytes(stored instanceof InvalidText ? ((InvalidText) stored).bytes : stored);
     }
 
     @Override

@@ -62,7 +62,7 @@ final class RqResultSetMetaData extends Unwrappable implements ResultSetMetaData
     private Object value(int index) throws SQLException {
         int offset = offsetOf(index, columns);
         Object[] row = currentRow.get();
-        return row == null ? null : row[offset];
+        return row == null ? null : InvalidText.decoded(row[offset]);
     }
 
     /** An unnamed CAST also declares a type. Null if there is none. */
