@@ -100,7 +100,7 @@
         ROW(branch_changes,              "/db/branches/",          PREFIX, GET,                              \
             MAY(BRANCH),                 DB(P(BRANCH)),            TEXT,   BODY_NONE, NOTHING,               \
             DATABASE,                    PLAIN,                    BY_METHOD,                                \
-            STREAM)                                                                                          \
+            STREAM | Q(BRANCH))                                                                              \
         ROW(branch_apply,                "/db/branches/",          PREFIX, POST,                             \
             MAY(BRANCH) | MAY(LOAD),     DB(P(BRANCH) | P(LOAD)),  TEXT,   BODY_NONE, NOTHING,               \
             DATABASE,                    PLAIN,                    BY_METHOD,                                \

@@ -31,8 +31,11 @@ static const char *read_path(unsigned method, rq_bytes rest, params *p) {
         if (rest.size < end.size || !rq_bytes_equal(rq_bytes_of(rest.data + rest.size - end.size, end.size), end))
                 return "a branch has GET /db/branches/ID/changes, POST /db/branches/ID/apply and DELETE "
                        "/db/branches/ID";
+        const rq_bytes id = rq_bytes_of(rest.data, rest.size - end.size);
+        if (p->has_branch && !rq_bytes_equal(p->branch, id))
+                return "the path and the parameter branch name different branches: omit the parameter";
         p->has_branch = true;
-        p->branch = rq_bytes_of(rest.data, rest.size - end.size);
+        p->branch = id;
         p->branch_step = BRANCH_END;
         return NULL;
 }

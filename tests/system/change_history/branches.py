@@ -189,7 +189,7 @@ def a_program_that_nobody_trusts(c):
     for method, target, allowed in (("POST", "/db/execute?branch=ID", "agent"), ("POST", "/db/request?branch=ID", "agent"), ("POST", "/db/query?branch=ID", "agent"),
                                     ("GET", "/db/branches/ID/changes", "agent"), ("POST", "/db/branches", "agent"), ("POST", "/db/query", "app"),
                                     ("POST", "/db/branches?as_of=-0s", ""), ("GET", "/db/backup?branch=ID", ""), ("POST", "/db/branches/ID/apply", "")):
-        found = {user: as_user(node, user, method, target.replace("ID", branch), sql if method == "POST" else None).status for user in ("agent", "app", "admin")}
+        found = {user: as_user(node, user, method, target.replace("ID", branch), sql if method == "POST" and "/branches" not in target else None).status for user in ("agent", "app", "admin")}
         c.check(found == {user: 200 if user in (allowed, "admin") else 401 for user in found}, "%s %s: %s" % (method, target, found))
     c.check([as_user(node, user, "DELETE", "/db/branches/" + branch).status for user in ("app", "agent")] == [401, 200], "DELETE")
 

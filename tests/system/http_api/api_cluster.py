@@ -49,7 +49,7 @@ def redirected(leader):
     """On a follower, with `redirect`: 301 to the leader, the query as it was sent."""
     def to(method, target, body=None, **more):
         return Row(method, target, body, 301, "", has={"Location": "http://%s%s" % (leader.address(), target)}, **more)
-    return [to("POST", "/db/execute?redirect&pretty", INSERT), to("POST", "/db/execute?pretty&redirect=x%20y", INSERT),
+    return [to("POST", "/db/execute?redirect&pretty", INSERT), to("POST", "/db/execute?pretty&redirect=%74rue", INSERT),
             to("POST", "/db/request?redirect", INSERT), to("GET", "/db/query?q=SELECT%201&redirect"),
             to("GET", "/db/query?redirect&level=strong&q=SELECT%20%27a%2Bb%27"), to("POST", "/db/query?redirect", '["SELECT 1"]'),
             to("POST", "/leader?redirect", ""),

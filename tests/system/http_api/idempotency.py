@@ -65,10 +65,10 @@ def queued_writes(c):
     first = json.loads(send(node, queue + "&wait", twice, "two")[1])["results"]
     c.check("UNIQUE" in first[0]["error"], "its first error: %s" % first)
     restart(node)
-    c.check(json.loads(send(node, queue + "&wait", insert, "two")[1])["results"] == first, "behind a restart")
-    c.check(json.loads(send(node, "/db/execute", insert, "two")[1])["results"] == first and count(node) == 1, "the same key without the queue")
-    send(node, "/db/execute", ["INSERT INTO u VALUES(1)"], "three")
-    again = json.loads(send(node, queue + "&wait", insert, "three")[1])["results"]
+    c.check(json.loads(send(node, queue + "&wait", twice, "two")[1])["results"] == first, "behind a restart")
+    c.check(json.loads(send(node, "/db/execute", twice, "two")[1])["results"] == first and count(node) == 1, "the same key without the queue")
+    send(node, "/db/execute", twice, "three")
+    again = json.loads(send(node, queue + "&wait", twice, "three")[1])["results"]
     c.check("UNIQUE" in again[0]["error"] and count(node) == 1, "a key of a write without the queue: %s" % again)
     send(node, queue + "&wait", ["VACUUM", *insert], "four")
     send(node, queue + "&wait", ["VACUUM", *insert], "four")
@@ -236,7 +236,7 @@ def records_are_private(c):
             result = json.loads(send_as(node, "otto:p", target, [sql]))["results"][0]
             c.check("error" in result and "values" not in result, "%s: %s: %.200s" % (target, sql, result))
             c.check(sql != direct or "permission backup" in result["error"], "%s names the permission: %.200s" % (target, result))
-        said = json.loads(send_as(node, "otto:p", "/v3/pipeline", {"requests": [step(sql)]}, "two"))["results"][0]
+        said = json.loads(send_as(node, "otto:p", "/v3/pipeline", {"requests": [step(sql)]}, "two %d" % reads.index(sql)))["results"][0]
         c.check(said["type"] == "error" and (sql != direct or "permission backup" in said["error"]["message"]), "Hrana: %s: %.200s" % (sql, said))
         c.check("error" in send_as(node, "otto:p", "/db/execute", ["INSERT INTO copy " + sql]), "a copy: " + sql)
     c.check("permission backup" in send_as(node, "otto:p", "/db/query?fmt=csv", [direct]), "as CSV")

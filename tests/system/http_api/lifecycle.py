@@ -250,9 +250,10 @@ def calls_of_libsql(c):
             ("POST", "a/create", {}, 400, "already exists"), ("POST", "x/create", {"jwt_key": "k"}, 400, "jwt_key"), ("POST", "x/create", {"dump_url": "file:///x"}, 400, "dump_url"),
             ("POST", "x/create", {"shared_schema": True}, 400, "shared_schema"), ("POST", "x/create", {"max_db_size": "big"}, 400, "size"), ("POST", "X/create", {}, 400, "name"),
             ("POST", "a/fork/x", {"timestamp": "soon"}, 400, "time"), ("POST", "a/config", {}, 404, "only"), ("DELETE", "a/stats/rows", None, 404, "only"),
-            ("DELETE", "x", None, 404, "no database"), ("POST", "x/create?foo", {}, 400, "foo")):
+            ("DELETE", "x", None, 404, "no database")):
         found = call(method, target, body)
         c.check(found[0] == status and text in found[1], "%s %s %s: %s" % (method, target, body, found))
+    c.check(b"unknown parameter 'foo'" in root.ask("POST", "/v1/namespaces/x/create?foo", {}).body, "a parameter")
     c.check(call("DELETE", "a", {"keep_backup": True}) == (200, b"") and names(root) == ["default", "b", "c"], "delete")
 
 

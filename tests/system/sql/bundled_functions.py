@@ -50,7 +50,7 @@ def uuids_are_equal_on_all_nodes(c):
     late.kill_tree()
     shown = []
     document(load(leader, (SCHEMA + "INSERT INTO t(v) VALUES('load');" * 3).encode()))
-    document(load(leader, b"v\ncsv\ncsv\n", "?table=t&fmt=csv"))
+    document(load(leader, b"v\ncsv\ncsv\n", "?table=t"))
     for door in (leader, rqproxy.started(c, [leader])):
         execute(door, MANY % 100 + "INSERT INTO t(v) SELECT i FROM n")
         execute(door, *["INSERT INTO t(v) VALUES('queued')"] * 2, params="queue&wait")

@@ -93,7 +93,8 @@ def large_values_in_sql(c):
             results = tenant.post("/db/request", ["DELETE FROM t", ["INSERT INTO t VALUES(?)", text], ["INSERT INTO t VALUES(?)", blob],
                                                   "/**/" * MIB + "SELECT length(v), typeof(v) FROM t"])["results"]
     c.check(results[3]["values"] == [[MIB, "text"], [MIB, "blob"]], "%.300r" % results)
-    c.check(tenant.post("/db/query", repeated)["results"][0]["values"] == [[30_000, 29_999]], "the last of equal names counts")
+    c.check(tenant.post("/db/query", [["SELECT :a0, :a29999", names]])["results"][0]["values"] == [[30_000, 29_999]], "many names")
+    c.check(b"the same name" in tenant.request("POST", "/db/query", repeated).body, "equal names are refused")
     name = tenant.post("/db/tx", [["INSERT INTO t VALUES(?)", text]])["transaction"]
     c.check(tenant.post("/db/tx/" + name, [["SELECT count(*) FROM t WHERE v = ?", text]])["results"][0]["values"] == [[2]], "a transaction")
     tenant.post("/db/tx/%s/commit" % name)
