@@ -335,9 +335,9 @@ def check_what_the_data_refuses(t, d, parent):
 
     node.start()
     node.wait_ready()
-    for flags in ([], ["-fk"]):
-        t.check(not any(c["check"] == "start" and c["state"] != "OK" for c in d.run("--quick", *flags, node.data_dir)["checks"]), f"a start with {flags}")
+    t.check(not any(c["check"] == "start" and c["state"] != "OK" for c in d.run("--quick", node.data_dir)["checks"]), "a start as before")
     node.stop()
+    t.check(not any("was created with" in c["text"] for c in d.run("--quick", "-fk", node.data_dir)["checks"]), "-fk matters although the log has set foreign keys")
     refused(["-join", nowhere], "has its own cluster")
     node.remove()
 
