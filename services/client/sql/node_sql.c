@@ -388,7 +388,7 @@ static bool lacks_atomic(session *s, const http_answer *answer) {
 
 /* rqlite and rq 0.7 would take transaction=false as true. */
 static rq_err put_path(rq_buf *path, const session *s, const node_sql *sql) {
-        const bool says_independent = sql->line_count > 1 && !s->has_no_atomic;
+        const bool says_independent = sql->line_count > 0 && !s->has_no_atomic;
         const char *mode = sql->transaction ? "&transaction" : says_independent ? "&atomic=false" : "";
         const rq_err r = rq_buf_printf(path, "%s?timings&typed&blob_array%s", sql->path, mode);
         return r < 0 || s->as_rqlite || s->has_no_sessions ? r : rq_buf_printf(path, "&session=%s", s->at_node);
