@@ -142,7 +142,7 @@ def a_copy_and_a_point_in_time(c):
     c.answering(b"n", 1, "may be another tenant's", f"rqctl backups restore shop --to-time {before}")
     c.sql("default", ORDERS)
     c.expect(0, "2 rows", "rqctl backups restore default --as first")
-    c.check(c.status(c.ports[0], "/databases/first", "store.settings")["foreign_keys"] is False, "the default database's settings")
+    c.check(c.status(c.ports[0], "/databases/first", "store.settings")["foreign_keys"] is True, "the default database's settings")
     c.expect(0, "2 rows", "rqctl backups restore default --yes")
 
     (c.root / "keys.sql").write_text("CREATE TABLE lines(item REFERENCES orders);")
