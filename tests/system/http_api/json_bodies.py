@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Random JSON as parameters, held against Python's json: what it reads arrives, and what it refuses is refused."""
 
+import decimal
 import json
 import os
 import random
@@ -66,6 +67,11 @@ def as_sqlite(v):
     return "text", v
 
 
+def would_be_rounded(v):
+    """An integer beyond 64 bits is accepted only if it is how results write a REAL."""
+    return isinstance(v, int) and not -2 ** 63 <= v < 2 ** 63 and (abs(v) >= 10 ** 21 or decimal.Decimal(repr(float(v))) != v)
+
+
 def damaged(rng, text):
     for _ in range(rng.randrange(1, 3)):
         at = rng.randrange(len(text))
@@ -81,6 +87,9 @@ def whole_bodies(c):
     for _ in range(c.args.bodies):
         text = body(rng)
         answer = client.request("POST", "/db/query?level=none", text.encode())
+        if any(map(would_be_rounded, json.loads(text)[0][1:])):
+            c.check(answer.status == 400 and b"more than 64 bits" in answer.body, "%r: %d %r" % (text, answer.status, answer.body[:500]))
+            continue
         got = json.loads(answer.body)["results"][0] if answer.status == 200 else {}
         expected = [as_sqlite(v) for v in json.loads(text)[0][1:]]
         arrived = [(kind, float(v) if kind == "real" else v) for kind, v in zip(got.get("types", ()), got.get("values", [()])[0])]
