@@ -11,6 +11,7 @@ from collections import defaultdict, namedtuple
 from itertools import count, pairwise
 
 import content
+import dropped_parents
 from changes import Change, changed_columns
 from content import listed, plain, quoted, strict
 
@@ -84,6 +85,7 @@ class Model:
         self.enforce(self.foreign_keys and not unchecked)
         if transaction:
             self.db.execute("BEGIN")
+        self.dropped = []
         for sql in statements:
             results.append(self.run(sql, record=not rebuild))
             if transaction and isinstance(results[-1], sqlite3.Error):
@@ -91,7 +93,7 @@ class Model:
             if rebuild and (copy := COPY.match(sql)) and not failed(results):
                 sources += self.selected(rebuild["table"], copy[1])
         if transaction:
-            if accept and not failed(results) and not accept():
+            if not failed(results) and (dropped_parents.refuses(self.rows_or_none, self.dropped) or (accept and not accept())):
                 results.append(sqlite3.IntegrityError("the commit was refused"))
             self.db.execute("ROLLBACK" if failed(results) else "COMMIT")
         if transaction and failed(results):
@@ -101,6 +103,29 @@ class Model:
         self.watch()
         return results
 
+    def rows_or_none(self, sql):
+        try:
+            return self.db.execute(sql).fetchall()
+        except sqlite3.Error:
+            return None
+
+    def migrate(self, sql):
+        """DROP TABLE runs no foreign key action, and its commit checks the children."""
+        is_alone = not self.db.in_transaction
+        notes = dropped_parents.notes_for(self.rows_or_none, [] if is_alone else self.dropped, sql)
+        self.db.setconfig(sqlite3.SQLITE_DBCONFIG_ENABLE_FKEY, not dropped_parents.DROP.match(sql))
+        self.db.execute("SAVEPOINT migration")
+        try:
+            rows = self.db.execute(sql).fetchall()
+            if is_alone and dropped_parents.refuses(self.rows_or_none, notes):
+                self.db.execute("ROLLBACK TO migration")
+                raise sqlite3.IntegrityError("FOREIGN KEY constraint failed")
+        finally:
+            self.db.execute("RELEASE migration")
+            self.db.setconfig(sqlite3.SQLITE_DBCONFIG_ENABLE_FKEY, True)
+        self.dropped = notes
+        return rows
+
     def run(self, sql, record):
         migrates = DDL.match(sql)
         if migrates:
@@ -109,7 +134,7 @@ class Model:
             self.watch()
         self.moves.clear()
         try:
-            rows = self.db.execute(sql).fetchall()
+            rows = self.migrate(sql) if migrates and self.is_enforcing else self.db.execute(sql).fetchall()
         except sqlite3.Error as e:
             return e
         if record and migrates:
@@ -211,7 +236,6 @@ class Model:
             if old is None:
                 migrated[serial] = "created"
                 continue
-            # Besides a rebuild, the foreign key actions of a DROP TABLE change rows.
             steps = [(row, old.rows.get(row), table.rows.get(row)) for row in {**old.rows, **table.rows}]
             changes += self.changes(serial, steps, rebuilt)
             if rebuilt:

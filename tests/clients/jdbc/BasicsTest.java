@@ -350,19 +350,18 @@ class BasicsTest extends ItemsFixture {
             for (String drop : List.of("DROP TABLE items", "drop /* old */ table if exists \"main\".[Items]",
                     "SELECT 1; DROP TABLE `items`; SELECT 2")) {
                 String message = assertFails("23503", () -> run(db, drop)).getMessage();
-                assertTrue(message.contains("rows of parts") && message.contains("foreign_keys=false"), message);
+                assertTrue(message.contains("rows of \"parts\"") && message.contains("one transaction"), message);
             }
             assertEquals(List.of("1"), column(db, "SELECT * FROM parts"));
             run(db, "DROP TABLE parts");
         }
         db.setAutoCommit(false);
-        assertFails("23503", () -> run(db, "CREATE TABLE parts(item REFERENCES items ON DELETE CASCADE);"
-                + "INSERT INTO parts VALUES(1), (NULL); DROP TABLE items"));
-        run(db, "CREATE TEMP TABLE items(a); DROP TABLE items; CREATE TEMP TABLE items(a); DROP TABLE temp.items");
-        assertFails("42000", () -> run(db, "DROP TABLE"));
-        run(db, "DELETE FROM items; DROP TABLE items");
+        run(db, "CREATE TABLE parts(item REFERENCES items ON DELETE CASCADE); INSERT INTO parts VALUES(1), (NULL);"
+                + "DROP TABLE items");
+        assertFails("23503", db::commit);
+        run(db, "CREATE TABLE items(id INTEGER PRIMARY KEY); INSERT INTO items VALUES(1)");
         db.commit();
-        assertEquals(List.of("1"), column(db, "SELECT count(*) FROM parts"));
+        assertEquals(List.of("2"), column(db, "SELECT count(*) FROM parts"));
     }
 
     @Test

@@ -60,7 +60,7 @@ def branch_write(trial, step):
     branch = trial.branch
     if not branch or branch.applied:
         return "skipped"
-    reply = send(trial, branch.node, step, step["sql"], branch=branch.name, transaction=step.get("transaction"))
+    reply = send(trial, branch.node, step, step["sql"], branch=branch.name, transaction=bool(step.get("transaction")))
     if has_ended(trial, reply):
         return "refused: ended"
     expected = branch.model.request(step["sql"], bool(step.get("transaction")))

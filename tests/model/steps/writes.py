@@ -25,7 +25,9 @@ def typed_rows(result):
 def compare_results(what, statements, expected, reply):
     """The same statements fail, and the others return the same rows."""
     results = reply.json()["results"] if reply.status == 200 else []
-    if len(results) < len(expected):
+    if len(expected) > len(statements) and not reply.error():
+        raise Fault("%s: SQLite's outcome differs" % what, "expected a failed commit")
+    if len(results) < len(expected[:len(statements)]):
         raise Fault("%s: refused without cause" % what, reply.error())
     for sql, rows, result in zip(statements, expected, results):
         if isinstance(rows, sqlite3.Error) != ("error" in result):
@@ -34,8 +36,9 @@ def compare_results(what, statements, expected, reply):
             raise Fault("%s: wrong result" % what, "%s: %s" % (sql, row_difference(wanted, typed_rows(result))))
 
 
-def send(trial, node, step, statements, **parameters):
-    """Returns the reply without the result of the pragma that switches foreign keys off."""
+def send(trial, node, step, statements, transaction=False, **parameters):
+    """Returns the reply without the result of the pragma that switches foreign keys off. transaction=None sends no such parameter."""
+    parameters["transaction"] = "false" if transaction is False else transaction
     prefix = "PRAGMA foreign_keys = OFF; " if step.get("unchecked") and trial.model.foreign_keys else ""
     return trial.request(node, "POST", "/db/request", [prefix + statements[0], *statements[1:]], typed=True, raft_index=True, timeout="120s", **parameters)
 
@@ -45,14 +48,11 @@ def write(trial, step):
     """sql, transaction. unchecked: foreign keys are off. rebuild: see Model.record_migration. separately: one request for each statement."""
     statements, transaction = step["sql"], bool(step.get("transaction"))
     expected = trial.model.request(statements, transaction, step.get("unchecked"), step.get("rebuild"))
-    # An older SQLite can't drop a parent whose foreign key action fires a trigger that writes to a full-text table.
-    possible = [(sql, result) for sql, result in zip(statements, expected) if "table is locked" not in str(result)]
-    if len(possible) < len(expected):
-        if transaction or not possible:
-            return "skipped"
-        statements, expected = map(list, zip(*possible))
     if step.get("separately") and not failed(expected):
         replies = [trial.require_done("write", send(trial, trial.node(step), step, [sql])) for sql in statements]
+    elif transaction and step["id"] % 2:    # A request is atomic by default, too.
+        replies = [send(trial, trial.node(step), step, statements, transaction=None)]
+        compare_results("write", statements, [expected[-1]] * len(statements) if failed(expected) else expected, replies[0])
     else:
         replies = [send(trial, trial.node(step), step, statements, transaction=transaction)]
         compare_results("write", statements, expected, replies[0])

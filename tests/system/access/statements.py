@@ -35,9 +35,9 @@ def constraints_stay_on(c):
         return [streams.run(socket, text) for text in texts]
 
     routes = {
-        "execute": lambda who, texts: who.json("POST", "/db/execute", texts)["results"],
-        "request": lambda who, texts: who.json("POST", "/db/request", texts)["results"],
-        "session text": lambda who, texts: who.json("POST", "/db/request?session=", texts)["results"],
+        "execute": lambda who, texts: who.json("POST", "/db/execute?transaction=false", texts)["results"],
+        "request": lambda who, texts: who.json("POST", "/db/request?transaction=false", texts)["results"],
+        "session text": lambda who, texts: who.json("POST", "/db/request?transaction=false&session=", texts)["results"],
         "session URL": in_session, "socket": on_socket,
         "pipeline": lambda who, texts: pipeline(who, *texts),
         "transaction": lambda who, texts: pipeline(who, "BEGIN", *texts, "COMMIT")[1:-1],
@@ -183,7 +183,7 @@ def readers_have_temporary_tables(c):
                     "CREATE TEMP TRIGGER g AFTER INSERT ON mine BEGIN DELETE FROM t; END"):
             said = send([work[1], sql, "SELECT * FROM mine"])
             c.check("SQLITE_AUTH" in said and "hidden" not in said, f"{name}, {sql}: {said}")
-    said = reader.json("POST", "/db/request", [work[1], "BEGIN", "DELETE FROM mine", "ROLLBACK", "SELECT count(*) FROM mine", "BEGIN"])
+    said = reader.json("POST", "/db/request?transaction=false", [work[1], "BEGIN", "DELETE FROM mine", "ROLLBACK", "SELECT count(*) FROM mine", "BEGIN"])
     c.check(said["results"][4]["values"] == [[2]] and "left a transaction open" in said["error"], f"a request's own transactions: {said}")
     c.check("error" in reader.json("POST", "/db/query", work[1:2] * 2)["results"][0], "/db/query only reads")
     c.check(admin.sql("SELECT 1", params="raft_index")["raft_index"] == index + 1, "nothing was added to the log")

@@ -45,7 +45,7 @@ def a_copy_of_its_own(c):
     early = write(node, "CREATE TABLE t(x UNIQUE)", "INSERT INTO t VALUES(1)")
     write(node, "INSERT INTO t VALUES(2)")
     old, new = make(node, "?as_of=%d" % early), make(node)
-    c.check(run(node, new, "INSERT INTO t VALUES(3)", "INSERT INTO t VALUES(3)") == [{"last_insert_id": 3, "rows_affected": 1}, {"error": "UNIQUE constraint failed: t.x", "code": "SQLITE_CONSTRAINT_UNIQUE"}],
+    c.check(run(node, new, "INSERT INTO t VALUES(3)", "INSERT INTO t VALUES(3)", more="&transaction=false") == [{"last_insert_id": 3, "rows_affected": 1}, {"error": "UNIQUE constraint failed: t.x", "code": "SQLITE_CONSTRAINT_UNIQUE"}],
             "it answers as the database does")
     run(node, new, "INSERT INTO t VALUES(4)", "INSERT INTO t VALUES(1)", more="&transaction")
     c.check(run(node, old, "CREATE TABLE u AS SELECT 7 AS y", "SELECT y, abs(unixepoch() - 1000000000) > 0 FROM u", path="/db/request")[1]["values"] == [[7, 1]], "a tried migration")
@@ -66,9 +66,11 @@ def a_copy_of_its_own(c):
     c.check(db.execute("SELECT y, (SELECT * FROM pragma_integrity_check) FROM u").fetchall() == [(7, "ok")], "a backup of it")
     db.close()
 
+    ask(node, "POST", "/db/execute?db_timeout=100ms&branch=" + new, ["INSERT INTO t VALUES(6)", ENDLESS])    # is atomic, and leaves nothing
+
     def interrupt():
         """On a busy machine, the time may be up before the first statement."""
-        c.need(ask(node, "POST", "/db/execute?db_timeout=100ms&branch=" + new, ["INSERT INTO t VALUES(5)", ENDLESS]).status == 400, "db_timeout ends the request")
+        c.need(ask(node, "POST", "/db/execute?transaction=false&db_timeout=100ms&branch=" + new, ["INSERT INTO t VALUES(5)", ENDLESS]).status == 400, "db_timeout ends the request")
         return rows(node, new, "SELECT x FROM t WHERE x = 5")
     wait_for("the statement before the interrupted one is kept", 10, interrupt)
     c.check(rows(node, new, "SELECT max(x) FROM t") == [(5,)] and len(changes(node, new)) == 2, "a statement that is broken off leaves nothing, and the branch goes on")
@@ -199,7 +201,7 @@ def its_memory_counts_as_that_of_reads(c):
     node.wait_ready()
     write(node, "CREATE TABLE t(x)")
     branch = make(node)
-    results = run(node, branch, "INSERT INTO t VALUES(1)", "INSERT INTO t SELECT length(randomblob(40000000))", path="/db/request")
+    results = run(node, branch, "INSERT INTO t VALUES(1)", "INSERT INTO t SELECT length(randomblob(40000000))", path="/db/request", more="&transaction=false")
     c.check("memory" in results[1].get("error", ""), "a large value: %s" % results)
     c.check(rows(node, branch, "SELECT x FROM t") == [(1,)], "the branch goes on")
 

@@ -112,8 +112,9 @@ def drizzle_keeps_foreign_keys_off(c):
     c.check(o.values(p.name, "SELECT p FROM child") == [1], "the next file enforces foreign keys")
     Project(o, files).run("--convention", "wrangler")
     p = Project(o, {**files, "1_b.sql": REBUILD})
-    p.run(status=1, says="DROP TABLE would delete")
-    p.run("--no-foreign-keys")
+    p.run()
+    c.check(o.values(p.name, "SELECT p FROM child") == [1, 2], "so does a rebuild with foreign keys on")
+    p.add({"2_c.sql": "DELETE FROM parent"}).run("--no-foreign-keys")
     c.check(o.values(p.name, "SELECT p FROM child") == [1, 2], "--no-foreign-keys keeps the children")
 
 

@@ -186,8 +186,7 @@ def table_rebuild_keeps_referencing_rows(c):
 
     deployment.add("V5__rebuild.sql", REBUILD)
     done = deployment.run("-Dspring.flyway.url=${rq.url}", "shop.Application")
-    c.check(done.returncode != 0 and "add foreign_keys=false to the URL" in done.stdout, "without the recipe's property, the rebuild is refused: %s" % done.stdout[-3000:])
-    c.check(versions(node) == [1, 2, 3, 4], "and isn't recorded")
+    c.check(done.returncode == 0 and versions(node) == [1, 2, 3, 4, 5], "without the recipe's property, too: %s" % done.stdout[-3000:])
     ledger.check(c, node)
 
 

@@ -11,6 +11,7 @@ PAGE = "docs/sqlite-differences.md"
 
 # model.py reproduces these.
 KEYS_IN_TRANSACTION = "Foreign keys in a transaction"
+DROPPED_PARENT = "Dropped parent"
 FAILED_SCRIPT_HRANA = "Failed script, Hrana"
 FAILED_SCRIPT_HTTP = "Failed script, HTTP API"
 FAILED_STATEMENT = "Failed statement"
@@ -20,7 +21,7 @@ COUNTERS = "Side effects of schema changes"
 IGNORED_PRAGMAS = "Ignored pragmas"
 SCRIPT_WITH_PARAMETERS = "Script with parameters"
 MODELED = (SCRIPT_WITH_PARAMETERS, KEYS_IN_TRANSACTION, FAILED_SCRIPT_HRANA, FAILED_SCRIPT_HTTP, FAILED_STATEMENT, STRAY_END, FIRST_ROLLBACK,
-           COUNTERS, IGNORED_PRAGMAS)
+           COUNTERS, IGNORED_PRAGMAS, DROPPED_PARENT)
 
 IGNORED = ("temp_store", "synchronous", "busy_timeout", "cache_size", "journal_mode", "optimize")
 ALWAYS_OFF = ("case_sensitive_like", "writable_schema")

@@ -6,12 +6,14 @@ Each method gets rq's outcome as `actual`. It looks at it only where rq has a ch
 import functools
 import re
 
+import dropped_parents
 from like_sqlite import differences as d
 from like_sqlite.plain import Connection, Error, Result
 from like_sqlite.vocabulary import SCHEMA
 from like_sqlite.words import CHANGES_ROWS, ends_transaction, words
 
 ANY_RESULT = Result()
+ORPHANED = Error("SQLITE_CONSTRAINT_FOREIGNKEY", None)
 ABORTED = Error("SQLITE_ABORT", None)
 # SQLite keeps a statement journal only for errors that it foresees.
 UNFORESEEN = ("cannot store ", "datatype mismatch", "error in ")
@@ -47,7 +49,8 @@ class Model:
         self.uncounted = self.db.total_changes()
         self.kept_changes = 0       # replaces SQLite's changes() until a statement changes rows
         self.turned_off = False     # the client has turned foreign keys off
-        self.marks = []             # of the open transaction and its savepoints: (name, foreign keys, turned_off)
+        self.marks = []             # of the open transaction and its savepoints: (name, foreign keys, turned_off, dropped)
+        self.dropped = []           # its notes of dropped_parents.py
         self.begun = (None, 0)      # the text that began that transaction, and the statement's position in it
         self.broken = (None, 0)     # the same for the last transaction that an error has rolled back
         self.has_local_value = False    # that transaction has read a value of one node
@@ -131,9 +134,53 @@ class Model:
         if said.verb == "PRAGMA":
             return self._pragma(sql, said)
         was_open = self.db.in_transaction()
-        outcome = self._counted(sql, args, said.verb)
+        outcome = self._keeping_children(sql, args, said)
         self._follow_transaction(said, was_open, isinstance(outcome, Result))
         self.has_local_value = self.db.in_transaction() and (self.has_local_value or bool(d.LOCAL_VALUES.search(sql)))
+        return outcome
+
+    def _rows(self, sql):
+        outcome = self.db.run(sql)
+        return None if isinstance(outcome, Error) else outcome.rows
+
+    def _keeping_children(self, sql, args, said):
+        db, was_open = self.db, self.db.in_transaction()
+        names = [mark[0] for mark in self.marks]
+        commits = said.verb == "COMMIT" or (said.verb == "RELEASE" and names[:1] == [said.name] and names.count(said.name) == 1)
+        if was_open and commits and not db.has_violation() and dropped_parents.refuses(self._rows, self.dropped):
+            return ORPHANED
+        if said.verb not in ("DROP", "ALTER") or not db.foreign_keys() or not db.can_prepare(sql):
+            return self._counted(sql, args, said.verb)
+        was_deferred = self._rows("PRAGMA defer_foreign_keys") == [[1]]
+        notes = dropped_parents.notes_for(self._rows, self.dropped, sql)
+        table = (found := dropped_parents.DROP.search(sql)) and found[1]
+        is_parent = table and dropped_parents.children(self._rows, table).tables > 0
+        if was_deferred and not was_open:   # those queries have ended it
+            db.must("PRAGMA defer_foreign_keys=ON")
+        outcome = self._drop_parent(sql, table, notes, was_deferred) if is_parent else self._counted(sql, args, said.verb)
+        if isinstance(outcome, Result) and db.in_transaction():
+            self.dropped = notes
+        return outcome
+
+    def _drop_parent(self, sql, table, notes, was_deferred):
+        db, was_open = self.db, self.db.in_transaction()
+        self.used.add(d.DROPPED_PARENT)
+        self.kept_changes = self.changes()
+        if db.has_violation() and (was_deferred or "DEFERRED" in self._rows("SELECT sql FROM sqlite_master WHERE name = '%s'" % table)[0][0]):
+            # The table's own violations end with it.
+            total, count = db.total_changes(), self._rows("SELECT count(*) FROM " + table)[0][0]
+            db.triggers(False)
+            db.run("DELETE FROM %s WHERE rowid IN (SELECT rowid FROM pragma_foreign_key_check('%s'))" % (table, table))
+            db.triggers(True)
+            self.uncounted += db.total_changes() - total - count
+        db.foreign_keys(False)
+        db.must("SAVEPOINT statement")
+        outcome = db.run(sql)
+        if not was_open and dropped_parents.refuses(self._rows, notes):
+            outcome = ORPHANED
+            db.must("ROLLBACK TO statement")
+        db.must("RELEASE statement")
+        db.foreign_keys(True)
         return outcome
 
     def _is_stray(self, sql, outcome):
@@ -159,7 +206,7 @@ class Model:
 
     def _counted(self, sql, args, verb):
         db = self.db
-        changes, total, rowid = self.changes(), db.total_changes(), db.rowid()
+        changes, rowid = self.changes(), db.rowid()
         outcome = self._undone_on_error(sql, args) if db.in_transaction() and verb in (*CHANGES_ROWS, "ALTER") else db.run(sql, args)
         if verb in CHANGES_ROWS:
             if isinstance(outcome, Result) or outcome.code != "SQLITE_ERROR":     # else it was not even prepared
@@ -168,9 +215,6 @@ class Model:
                 inserted = verb in ("INSERT", "REPLACE") and db.changes() > 0 and db.rowid() != rowid
                 return outcome._replace(changes=db.changes(), rowid=db.rowid() if inserted else None)
         elif verb in ("DROP", "VACUUM"):
-            if isinstance(outcome, Error) and outcome.code == "SQLITE_CONSTRAINT_FOREIGNKEY" and not db.in_transaction():
-                self.uncounted += db.total_changes() - total
-                self._count_without_commit(sql)
             if (changes, rowid) != (self.changes(), db.rowid()):
                 self.used.add(d.COUNTERS)
             self.kept_changes = changes
@@ -179,12 +223,6 @@ class Model:
             self.used.add(d.COUNTERS)
             db.must("PRAGMA defer_foreign_keys=OFF")
         return ANY_RESULT if verb == "ALTER" and isinstance(outcome, Result) else outcome     # it has the column of its internal check
-
-    def _count_without_commit(self, sql):
-        """total_changes() includes the rows of a DROP TABLE that fails only at its commit."""
-        self.db.must("BEGIN")
-        self.db.run(sql)
-        self.db.must("ROLLBACK")
 
     def _undone_on_error(self, sql, args):
         self.db.must("SAVEPOINT statement")
@@ -201,9 +239,9 @@ class Model:
         if not self.db.in_transaction():
             if was_open and not (succeeded and said.verb in ("COMMIT", "RELEASE")):
                 self._revert(self.marks[0])
-            self.marks = []
+            self.marks, self.dropped = [], []
         elif succeeded and said.verb in ("BEGIN", "SAVEPOINT"):
-            self.marks.append((said.name, self.db.foreign_keys(), self.turned_off))
+            self.marks.append((said.name, self.db.foreign_keys(), self.turned_off, self.dropped))
         elif succeeded and said.verb in ("RELEASE", "ROLLBACK TO"):
             at = max(i for i, mark in enumerate(self.marks) if mark[0] == said.name)
             if said.verb == "ROLLBACK TO":
@@ -211,6 +249,6 @@ class Model:
             del self.marks[at + (said.verb == "ROLLBACK TO"):]
 
     def _revert(self, mark):
-        _, on, self.turned_off = mark
+        _, on, self.turned_off, self.dropped = mark
         if on != self.db.foreign_keys():
             self.db.foreign_keys(on)

@@ -8,7 +8,7 @@ from ctypes import POINTER, byref, c_char_p, c_double, c_int, c_int64, c_void_p
 from like_sqlite import plain_library
 
 ROW, DONE = 100, 101
-ENABLE_FKEY, DEFERRED_FKS = 1002, 10
+ENABLE_FKEY, ENABLE_TRIGGER, DEFERRED_FKS = 1002, 1003, 10
 CODES = {1: "SQLITE_ERROR", 4: "SQLITE_ABORT", 6: "SQLITE_LOCKED", 8: "SQLITE_READONLY", 11: "SQLITE_CORRUPT", 19: "SQLITE_CONSTRAINT", 20: "SQLITE_MISMATCH"}
 CONSTRAINTS = {1: "CHECK", 3: "FOREIGNKEY", 5: "NOTNULL", 6: "PRIMARYKEY", 7: "TRIGGER", 8: "UNIQUE", 10: "ROWID", 12: "DATATYPE"}
 FUNCTION = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_void_p)
@@ -97,6 +97,9 @@ class Connection:
         now = c_int()
         self.lib.sqlite3_db_config(self.db, ENABLE_FKEY, int(on), byref(now))
         return bool(now.value)
+
+    def triggers(self, on):
+        self.lib.sqlite3_db_config(self.db, ENABLE_TRIGGER, int(on), None)
 
     def has_violation(self):
         """Whether a deferred foreign key would fail the commit."""

@@ -46,7 +46,7 @@ ONCE = (" mirror ", " mirror --once ")      # in place of Ctrl-C
 QUERY = "rqsql -list -noheader --database"
 FAILED_REBUILD = f"""rqsql --database shop 'CREATE TABLE shelf(id INTEGER PRIMARY KEY, label TEXT); INSERT INTO shelf VALUES (1, NULL);
     CREATE TABLE jar(shelf REFERENCES shelf ON DELETE CASCADE); INSERT INTO jar VALUES (1)' >/dev/null
-sed -n '/^PRAGMA foreign_keys=OFF;$/,/^PRAGMA foreign_keys=ON;$/p' '{cases.ROOT}/docs/migrations.md' | rqsql --database shop 2>&1 | grep -c 'NOT NULL constraint' || true
+sed -n '/^BEGIN;$/,/^COMMIT;$/p' '{cases.ROOT}/docs/migrations.md' | rqsql --database shop 2>&1 | grep -c 'NOT NULL constraint' || true
 # 1
 {QUERY} shop "UPDATE shelf SET label = 'low' RETURNING id"
 # 1

@@ -247,36 +247,7 @@ def read_only_transactions(c):
     c.check(state() == before, "nothing was written: %s" % json.dumps(state()))
 
 
-def likely_losses_are_logged(c):
-    node = ready(c)
-    who = shop(Caller(node))
-    dropped = "ran DROP TABLE with foreign keys on"
-    who.sql(CASCADE, "DROP TABLE defaulting_child", "DROP TABLE defaulting")
-    stream(who).send(*map(execute, ("BEGIN", "DROP TABLE nulling", "ROLLBACK")), CLOSE)
-    who.sql(OFF, "DROP TABLE nulling")
-    c.check(dropped not in node.log(), "nothing harmless is logged: " + node.log()[-1000:])
-
-    stream(who).send(*map(execute, ("BEGIN", "DROP TABLE cascading", "COMMIT")), CLOSE)
-    c.check(node.log_says(dropped + ", which deleted or changed 2 referencing rows"), "the drop is logged: " + node.log()[-1000:])
-    c.check('(database "shop"' in node.log().partition(dropped)[2], "with its database")
-
-
-def a_drop_is_logged_once(c):
-    """A node that catches up applies several entries in one transaction, and repeats a schema change that was not the first of them."""
-    nodes = list(c.started(3))
-    leader = led(nodes)
-    late = next(node for node in nodes if node is not leader)
-    who = shop(Caller(leader))
-    late.stop()
-    for sql in ("INSERT INTO nulling VALUES(4, 'd')", "DROP TABLE cascading", "DROP TABLE nulling"):
-        who.sql(sql)
-    late.start()
-    late.wait_ready()
-    wait_for("the second drop", 60, lambda: "DROP TABLE nulling" in late.log())
-    c.check(late.log().count("ran DROP TABLE with foreign keys on") == 2, "one warning for each drop: " + late.log()[-2000:])
-
-
-TESTS = [likely_losses_are_logged, a_drop_is_logged_once, a_lost_pragma_never_cascades, each_way_to_lose_the_pragma, a_pragma_that_is_used_leaves_cascades_alone,
+TESTS = [a_lost_pragma_never_cascades, each_way_to_lose_the_pragma, a_pragma_that_is_used_leaves_cascades_alone,
          other_users_are_not_affected, at_another_node_and_after_a_failover, read_only_transactions]
 
 if __name__ == "__main__":

@@ -96,7 +96,7 @@ def transactions(c):
     stream.path = url.path + "v3/pipeline"
     stream.send(execute("BEGIN"), execute("DELETE FROM t"))
     stream.send(CLOSE)
-    c.check(url.run("SELECT count(*) FROM t", "ROLLBACK")[0] == [[4]], "a stream that its client went on with, and closed, leaves its transaction open")
+    c.check(url.run("SELECT count(*) FROM t", "ROLLBACK", path="db/request?transaction=false")[0] == [[4]], "a stream that its client went on with, and closed, leaves its transaction open")
 
 
 def a_stream_for_each_statement(c):

@@ -81,7 +81,7 @@ class ByRequests(Session):
         self.client, self.session = node.client(), ""
 
     def run(self, *statements):
-        document = accepted(self.client.request("POST", "/db/request?session=" + self.session, json.dumps(statements)))
+        document = accepted(self.client.request("POST", "/db/request?transaction=false&session=" + self.session, json.dumps(statements)))
         self.session = document["session"]
         return results(document)
 
@@ -101,7 +101,7 @@ class ByUrl(Session):
     def run(self, *statements):
         self.count += 1
         if self.count % 2 == 0:
-            answer = self.node.client().request("POST", self.url + "db/request", json.dumps(statements))
+            answer = self.node.client().request("POST", self.url + "db/request?transaction=false", json.dumps(statements))
             return results(json.loads(answer.body))
         stream = ByStream(self.node)
         stream.stream.path = self.url + "v3/pipeline"

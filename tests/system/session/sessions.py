@@ -140,7 +140,7 @@ def by_name(c):
     c.check(status == 200 and '"error"' in text and '"ended"' not in text, "COMMIT as a statement: %d %s" % (status, text))
     status, text = step("POST", name, "INSERT OR ROLLBACK INTO t VALUES(1)", "INSERT INTO t VALUES(4)")
     c.check('"ended":true' in text and step("POST", name, "INSERT INTO t VALUES(5)")[0] == 404, "nothing runs behind OR ROLLBACK: %s" % text)
-    c.check(len(s.send("BEGIN", "INSERT OR ROLLBACK INTO t VALUES(1)", "INSERT INTO t VALUES(6)")) == 1, "in a session it does, as in SQLite")
+    c.check(len(s.send("BEGIN", "INSERT OR ROLLBACK INTO t VALUES(1)", "INSERT INTO t VALUES(6)", more="&transaction=false")) == 1, "in a session it does, as in SQLite")
     c.check(query(node, "SELECT v FROM t") == [(1,), (6,)], "what is there: %s" % query(node, "SELECT v FROM t"))
 
 

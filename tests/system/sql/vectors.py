@@ -18,7 +18,7 @@ GOOD, BAD = "vector32('[1,0,0]')", "vector32('[0,1,0,0]')"
 
 
 def errors(node, *statements, params=""):
-    answer = json.loads(ask(node, "POST", "/db/request" + params, list(statements), timeout=60).body)
+    answer = json.loads(ask(node, "POST", "/db/request" + (params or "?transaction=false"), list(statements), timeout=60).body)
     return [result["error"] for result in answer["results"] if "error" in result]
 
 

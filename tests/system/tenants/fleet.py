@@ -41,7 +41,7 @@ INSERT INTO new_customers SELECT id, 'unknown' FROM customers;
 DROP TABLE customers;
 ALTER TABLE new_customers RENAME TO customers;
 PRAGMA foreign_key_check;
-COMMIT;""", "003_price.sql": "ALTER TABLE orders ADD COLUMN price REAL;\nDROP TABLE coupons;\nDROP TABLE uses;"}
+COMMIT;""", "003_price.sql": "ALTER TABLE orders ADD COLUMN price REAL;\nDROP TABLE coupons;"}
 
 
 class Changes:
@@ -196,7 +196,7 @@ def onboard(f):
 
 
 def migrate_and_query(f):
-    failure = f"database {BROKEN}: 003_price.sql:2: DROP TABLE would delete"
+    failure = f"database {BROKEN}: 003_price.sql:2: FOREIGN KEY constraint failed: dropping"
     f.tenant(BROKEN).sql("INSERT INTO coupons VALUES(1)", "INSERT INTO uses VALUES(1)")
     f.migrate(1, failure, ALL, SHOPS, "--dry-run")
     f.migrate(0, f"{len(f.names)} pending", ALL, SHOPS, "--status")

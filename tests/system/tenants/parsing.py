@@ -137,7 +137,7 @@ def outcomes(admin, tenant, script, protocol, comment):
             response = json.loads(tenant.request("POST", "/v3/pipeline", {"baton": token, "requests": requests}).body)
             token = response["baton"]
         else:
-            response = json.loads(tenant.request("POST", url + "/db/request" + ("" if url else "?session=" + (token or "")), texts).body)
+            response = json.loads(tenant.request("POST", url + "/db/request?transaction=false" + ("" if url else "&session=" + (token or "")), texts).body)
             token = response.get("session")
         seen.append([result.get("error") or result.get("response") or result.get("values") for result in response["results"]])
     return seen, admin.within("a").rows("SELECT v FROM t")
@@ -158,7 +158,7 @@ def large_scripts_in_sessions(c):
 def many_refused_statements(c):
     """Each once caused a scan of all that follow, which took hours."""
     _, tenant = started(c)
-    results = json.loads(tenant.request("POST", "/db/request?session&timeout=10m", ["BEGIN EXCLUSIV"] * 200_000 + ["SELECT 1"]).body)["results"]
+    results = json.loads(tenant.request("POST", "/db/request?session&timeout=10m&transaction=false", ["BEGIN EXCLUSIV"] * 200_000 + ["SELECT 1"]).body)["results"]
     c.check(len(results) == 200_001 and "syntax error" in results[-2]["error"] and results[-1]["values"] == [[1]], results[-2:])
     batch = {"type": "batch", "batch": {"steps": [{"stmt": {"sql": "PRAGMA recursive_triggers=ON"}}] * 100_000}}
     c.check(len(tenant.pipeline(batch, CLOSE)["results"][0]["response"]["result"]["step_results"]) == 100_000, "settings")
