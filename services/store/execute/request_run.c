@@ -434,7 +434,7 @@ const char *request_run_all(request_run *r) {
         const session_notes before = r->notes != NULL ? *r->notes : (session_notes) {0};
         const char *problem = run_one(r);
         request_run_note_session(r, true);
-        if (r->is_rolled_back && r->notes != NULL) { /* a later pragma that would undo an earlier one has not run */
+        if (r->is_rolled_back && r->asks_atomic && r->notes != NULL) { /* the pragma that undoes one has not run */
                 r->notes->said = before.said;
                 r->notes->on = before.on;
                 r->has_unused_keys_off = r->ends_guard = false;

@@ -166,7 +166,8 @@ class Model:
         db, was_open = self.db, self.db.in_transaction()
         self.used.add(d.DROPPED_PARENT)
         self.kept_changes = self.changes()
-        if db.has_violation() and (was_deferred or "DEFERRED" in self._rows("SELECT sql FROM sqlite_master WHERE name = '%s'" % table)[0][0]):
+        definition = str(self._rows("SELECT sql FROM sqlite_master WHERE name = '%s'" % table))
+        if db.has_violation() and ("REFERENCES" if was_deferred else "DEFERRED") in definition:
             # The table's own violations end with it.
             total, count = db.total_changes(), self._rows("SELECT count(*) FROM " + table)[0][0]
             db.triggers(False)

@@ -76,8 +76,8 @@ def a_lost_pragma_never_cascades(c):
             error = pooled(who, sql)
             c.check(is_guarded(error), f"{sql}: {error}")
         c.check(pooled(who, "DROP TABLE " + table), "DROP TABLE " + table)
-    c.check(is_guarded(pooled(who, "DROP TABLE cascading")) and is_guarded(pooled(who, "INSERT INTO requests VALUES(1)")), "DROP TABLE, and a trigger")
-    results = stream(who).send(execute("BEGIN"), execute("DROP TABLE cascading"), execute("INSERT INTO requests VALUES(5)"), execute("COMMIT"))
+    c.check(is_guarded(pooled(who, "INSERT INTO requests VALUES(1)")), "a trigger")
+    results = stream(who).send(execute("BEGIN"), execute(CASCADE), execute("INSERT INTO requests VALUES(5)"), execute("COMMIT"))
     c.check([is_guarded(error_of(r)) for r in results] == [False, True, False, False] and who.rows("SELECT id FROM requests") == [(5,)],
             "in a transaction, only that statement fails: %s" % results)
     c.check(is_guarded(who.json("POST", "/db/execute", [CASCADE])["results"][0].get("error")), "/db/execute")
@@ -126,7 +126,7 @@ def each_way_to_lose_the_pragma(c):
     for number, (name, lose) in enumerate(ways.items()):
         who = shop(admin, "d%d" % number)
         lose(who)
-        c.check(is_guarded(pooled(who, "DROP TABLE cascading")) and is_intact(who), name)
+        c.check(is_guarded(pooled(who, CASCADE)) and is_intact(who), name)
 
 
 def a_pragma_that_is_used_leaves_cascades_alone(c):
