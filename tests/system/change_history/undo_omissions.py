@@ -74,7 +74,7 @@ def other_tables(c, db):
         omitted = db.omitted(method, "from=%d&to=%d&tables=orders&strict" % (first, last))
         c.check(omitted == [("table", "parcel")] and not db.values("SELECT * FROM orders"), "%s names only what the same requests changed: %s" % (method, omitted))
     db.undo(["--from", first, "--to", last, "--table", "orders,parcel", "--strict"], 0, "4 row changes")
-    db.undo([db.write("DROP TABLE orders"), "--table", "orders"], 0, "orders is back", "will not be undone:\n  table parcel")
+    db.undo([db.write("DELETE FROM parcel", "DROP TABLE orders"), "--table", "orders"], 0, "orders is back", "will not be undone:\n  table parcel")
 
 
 def outside_tables(c, db):

@@ -56,7 +56,7 @@ def tables_of(run):
     tables = {}
     for name, sql in run("SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'sqlite%' "
                          "AND name NOT LIKE 'search_%' ORDER BY name"):
-        cells = " || ',' || ".join("CASE typeof({0}) WHEN 'real' THEN format('%.3f', {0}) ELSE quote({0}) END".format(column)
+        cells = " || ',' || ".join(f"CASE typeof({column}) WHEN 'real' THEN format('%.3f', {column}) ELSE quote({column}) END"
                                    for column, in run("SELECT name FROM pragma_table_info('%s')" % name))
         tables[name] = [sql, *(row for row, in run("SELECT %s FROM %s ORDER BY rowid" % (cells, name)))]
     if "search" in tables:

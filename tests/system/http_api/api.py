@@ -148,7 +148,8 @@ def per_statement_error(n=1):
     return R(r'\{"results":\[\{"error":"[^"]+.*","code":"[A-Z_]+"\}' + r",.*" * (n - 1) + r"\]\}")
 
 
-DISALLOWED = J('{"results":[],"error":"disallowed pragma","code":"SQLITE_AUTH"}')
+INDEPENDENT = "?transaction=false"
+DISALLOWED = J('{"results":[{"error":"disallowed pragma","code":"SQLITE_AUTH"}],"error":"disallowed pragma","code":"SQLITE_AUTH"}')
 EMPTY = J('{"results":[]}')
 NOTHING = J('{"results":[{}]}')
 READ_ONLY = J('{"results":[{"error":"attempt to change database via query operation","code":"WRITE_IN_QUERY"}]}')
@@ -290,8 +291,8 @@ def has_raft_index(response):
     return None if good else "no raft_index at the end"
 
 
-LEFT_OPEN = ("the request left a transaction open, and it was rolled back: "
-             "end it in the same request, or use the parameter 'transaction' or 'session'")
+LEFT_OPEN = {"error": "the request left a transaction open, and it was rolled back: "
+                      "end it in the same request, or use the parameter 'transaction' or 'session'", "code": "TRANSACTION_LEFT_OPEN"}
 
 
 def queued(response):
@@ -361,7 +362,7 @@ def endpoints():
                 J('{"results":[{"last_insert_id":1,"rows_affected":1},'
                   '{"error":"UNIQUE constraint failed: m.v","code":"SQLITE_CONSTRAINT_UNIQUE"},'
                   '{"error":"NOT NULL constraint failed: m.v","code":"SQLITE_CONSTRAINT_NOTNULL"},'
-                  '{"last_insert_id":2,"rows_affected":1}]}'), name="goes on after an error"),
+                  '{"last_insert_id":2,"rows_affected":1}]}'), INDEPENDENT, name="goes on after an error"),
         count_is("m", 2),
         execute('["INSERT OR IGNORE INTO m(v) VALUES(\'a\')"]', NOTHING, deviates=True),
         execute('["CREATE TABLE other(a)"]', NOTHING, deviates=True, name="DDL changes nothing"),
@@ -638,7 +639,8 @@ def queue():
         execute('["PRAGMA journal_mode=DELETE"]', DISALLOWED, "?queue", deviates=True, name="refused at once"),
         execute('["SELECT 1; PRAGMA journal_mode(DELETE)"]', queued, "?queue", deviates=True),
         execute('["BEGIN","INSERT INTO m(v) VALUES(\'open\')"]', queued, "?queue", deviates=True),
-        execute('["INSERT INTO nope VALUES(1)","INSERT INTO m(v) VALUES(\'beside an error\')"]', queued, "?queue", deviates=True),
+        execute('["INSERT INTO nope VALUES(1)","INSERT INTO m(v) VALUES(\'beside an error\')"]', queued, "?queue&transaction=false", deviates=True),
+        execute('["INSERT INTO m(v) VALUES(\'atomic\')","INSERT INTO nope VALUES(1)"]', queued, "?queue", deviates=True),
         execute('["INSERT INTO m(v) VALUES(\'undone\')","INSERT INTO nope VALUES(1)"]', queued, "?queue&transaction", deviates=True),
         execute('["INSERT INTO m(v) VALUES(\'last\')"]', queued, "?queue&wait",
                 name="one bad statement doesn't hold up the others"),
@@ -800,7 +802,7 @@ def responses():
         execute('["INSERT INTO m(v) VALUES(\'c\'); INSERT INTO m(v) VALUES(\'a\');'
                 ' INSERT INTO m(v) VALUES(\'d\')"]',
                 J('{"results":[{"error":"UNIQUE constraint failed: m.v","code":"SQLITE_CONSTRAINT_UNIQUE"}]}'),
-                name="stops at the first error"),
+                INDEPENDENT, name="stops at the first error"),
         count_is("m", 3),
         execute('[["INSERT INTO m(v) VALUES(?); INSERT INTO m(v) VALUES(?)","p1","p2"]]',
                 R(r'\{"results":\[\{"last_insert_id":5,"rows_affected":1\}\]\}'),
@@ -903,11 +905,11 @@ def responses():
               name="DDL is rolled back too"),
         execute('["INSERT OR ROLLBACK INTO m(v) VALUES(\'a\')","INSERT INTO m(v) VALUES(\'or\')"]',
                 J('{"results":[{"error":"UNIQUE constraint failed: m.v","code":"SQLITE_CONSTRAINT_UNIQUE"},'
-                  '{"last_insert_id":6,"rows_affected":1}]}'), name="OR ROLLBACK harms nobody else",
+                  '{"last_insert_id":6,"rows_affected":1}]}'), INDEPENDENT, name="OR ROLLBACK harms nobody else",
                 deviates=True),
     ]
     yield "transactions of the request's own", M, [
-        path(json.dumps([word]), J(json.dumps({"results": [{}], "error": LEFT_OPEN, "code": "TRANSACTION_LEFT_OPEN"})), deviates=True, name=word)
+        path(json.dumps([word]), J(json.dumps({"results": [*[{}] * (path is query), LEFT_OPEN], **LEFT_OPEN})), deviates=True, name=word)
         for path in (execute, request, query) for word in (
             "BEGIN", "BEGIN IMMEDIATE", "SAVEPOINT s", "/* c */ begin; SAVEPOINT a")] + [
         path(json.dumps([word]), J(json.dumps({"results": [{"error": text, "code": "SQLITE_ERROR"}]})), deviates=True, name=word)
@@ -926,14 +928,14 @@ def responses():
                   '{"columns":["n"],"types":["integer"],"values":[[0]]},{},'
                   '{"columns":["n"],"types":["integer"],"values":[[4]]},{}]}'), deviates=True, name="savepoints"),
         execute('["BEGIN","INSERT INTO m(v) VALUES(\'no\')"]',
-                J(json.dumps({"results": [{}, {"last_insert_id": 5, "rows_affected": 1}], "error": LEFT_OPEN, "code": "TRANSACTION_LEFT_OPEN"})),
+                J(json.dumps({"results": [LEFT_OPEN, LEFT_OPEN], **LEFT_OPEN})),
                 deviates=True, name="left open: rolled back"),
         execute('["BEGIN; INSERT INTO m(v) VALUES(\'no\'); INSERT INTO m(v) VALUES(\'a\'); COMMIT"]',
-                J(json.dumps({"results": [{"error": "UNIQUE constraint failed: m.v", "code": "SQLITE_CONSTRAINT_UNIQUE"}], "error": LEFT_OPEN, "code": "TRANSACTION_LEFT_OPEN"})),
-                deviates=True, name="an error ends the string, which leaves it open"),
+                J(json.dumps({"results": [{"error": "UNIQUE constraint failed: m.v", "code": "SQLITE_CONSTRAINT_UNIQUE"}], **LEFT_OPEN})),
+                INDEPENDENT, deviates=True, name="an error ends the string, which leaves it open"),
         execute('["COMMIT","INSERT INTO m(v) VALUES(\'e\')"]',
                 J('{"results":[{"error":"cannot commit - no transaction is active","code":"SQLITE_ERROR"},'
-                  '{"last_insert_id":5,"rows_affected":1}]}'), deviates=True, name="nobody else's transaction"),
+                  '{"last_insert_id":5,"rows_affected":1}]}'), INDEPENDENT, deviates=True, name="nobody else's transaction"),
         execute('["INSERT INTO m(v) VALUES(\'in tx\')","COMMIT","INSERT INTO m(v) VALUES(\'z\')"]',
                 R(r'\{"results":\[\{"last_insert_id":\d+,"rows_affected":1\},'
                   r'\{"error":"[^"]+\'transaction\'[^"]+","code":"SQLITE_ERROR"\}\]\}'), "?transaction", deviates=True,
@@ -1007,7 +1009,7 @@ def responses():
               name="ATTACH on query"),
         execute('["ATTACH \':memory:\' AS z","INSERT INTO m(v) VALUES(\'after\')"]',
                 R(r'\{"results":\[\{"error":"[^"]+","code":"SQLITE_[A-Z_]+"\},\{"last_insert_id":1,"rows_affected":1\}'
-                  r'\]\}'), deviates=True, name="only the statement is refused"),
+                  r'\]\}'), INDEPENDENT, deviates=True, name="only the statement is refused"),
         execute('["SELECT load_extension(\'x\')"]', per_statement_error()),
     ]
     yield "maintenance", M, [

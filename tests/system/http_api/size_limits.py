@@ -333,7 +333,7 @@ def branches_are_bounded(c: cases.Case) -> None:
 def one_write_is_bounded(c: cases.Case) -> None:
     """tests/system/tenants/large_writes.py has the other kinds of write."""
     b = made(started(c), "shop", size_limit=LIMIT)
-    response = b.ask("POST", "/db/execute", [WRITE, "INSERT INTO t(v) VALUES(zeroblob(20000000))", WRITE])
+    response = b.ask("POST", "/db/execute?transaction=false", [WRITE, "INSERT INTO t(v) VALUES(zeroblob(20000000))", WRITE])
     c.check(b"WRITE_TOO_LARGE" in response.body and count(b) == 2, "only the large statement fails: %s" % response.body)
 
 

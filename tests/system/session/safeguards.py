@@ -184,13 +184,13 @@ def at_another_node_and_after_a_failover(c):
     who = shop(Caller(nodes[0]))
     front = c.front(nodes)
     c.check(pooled(who.on(front), OFF) is None, "the pragma is accepted through the proxy")
-    c.check(all(is_guarded(pooled(who.on(node), "DROP TABLE cascading")) for node in (*nodes, front)), "every node refuses")
+    c.check(all(is_guarded(pooled(who.on(node), CASCADE)) for node in (*nodes, front)), "every node refuses")
     reader = stream(who.on(front))
     reader.send(execute(READONLY))
     dead = node_in_use(front, nodes)
     dead.kill_tree()
     led([node for node in nodes if node is not dead])
-    c.check(is_guarded(pooled(who.on(front), "DROP TABLE cascading")), "so does the proxy after a failover")
+    c.check(is_guarded(pooled(who.on(front), CASCADE)), "so does the proxy after a failover")
     result = reader.send(execute("DELETE FROM cascading_child"), execute("COMMIT"))[0]
     c.check(result.get("code") == "SQLITE_READONLY", "a transaction that moves to another node stays read-only: %s" % result)
     c.check(is_intact(who.on(front)), "no row has changed")
@@ -234,8 +234,8 @@ def read_only_transactions(c):
         c.check(len(send(read_batch("SELECT * FROM t"))[0]["result"]["step_results"][1]["rows"]) == 2, route + ": a batch reads")
         results = send(*map(execute, (READONLY, "ROLLBACK", "BEGIN", "UPDATE t SET x = x", "COMMIT")))
         c.check(not any(map(error_of, results)), f"{route}: the next transaction writes: {results}")
-    for path in ("/db/execute", "/db/request", "/db/request?session"):
-        results = who.json("POST", path, [READONLY, "DELETE FROM t", "COMMIT", "UPDATE t SET x = x"])["results"]
+    for path in ("/db/execute?", "/db/request?", "/db/request?session&"):
+        results = who.json("POST", path + "transaction=false", [READONLY, "DELETE FROM t", "COMMIT", "UPDATE t SET x = x"])["results"]
         c.check([r.get("code") for r in results] == [None, "SQLITE_READONLY", None, None], f"{path}: {results}")
     for sql in ("PRAGMA query_only = 1", "PRAGMA main.query_only(yes)", "PRAGMA /* */ query_only = 'on'", "PRAGMA max_page_count = 9",
                 "PRAGMA query_only=0x1", "PRAGMA query_only = +0X0000000000000000a"):

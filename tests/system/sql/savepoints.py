@@ -20,7 +20,7 @@ def on_stream(b: Base, texts: list[str]) -> list[bool]:
 
 
 def in_request(b: Base, texts: list[str], params: str = "") -> list[bool]:
-    return ["error" in result for result in json.loads(b.ask("POST", "/db/request?" + params, texts).body)["results"]]
+    return ["error" in result for result in json.loads(b.ask("POST", "/db/request?transaction=false&" + params, texts).body)["results"]]
 
 
 def as_in_sqlite(c: cases.Case) -> None:
