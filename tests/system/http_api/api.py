@@ -412,7 +412,7 @@ def endpoints():
                 J('{"results":[{"last_insert_id":4,"rows_affected":1,"rows":null},'
                   '{"error":"no such table: nope","code":"SQLITE_ERROR"},{"types":{"id":"integer","v":"text"},'
                   '"rows":[{"id":1,"v":"a"}]},{"error":"no such table: nope","code":"SQLITE_ERROR"}]}'),
-                "?associative"),
+                "?associative&transaction=false"),
         request('["INSERT INTO m(v) VALUES(\'x\')","SELECT id, v FROM m WHERE v=\'x\'"]',
                 J('{"results":[{"last_insert_id":5,"rows_affected":1},'
                   '{"columns":["id","v"],"types":["integer","text"],"values":[[5,"x"]]}]}'),
