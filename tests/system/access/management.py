@@ -259,8 +259,8 @@ def export_and_import(c):
 
 def an_import_names_its_changes(c):
     admin = started(c)
-    former = admin.using(bearer(admin.json("PUT", "/databases/portal", {"owner": "former"})["owner"]["token"]))
     admin.sql("CREATE TABLE t(x)")
+    former = admin.using(bearer(admin.json("PUT", "/databases/portal", {"owner": "former"})["owner"]["token"]))
     export = admin.json("GET", "/access/export")
     c.check(admin.json("POST", "/access/diff", export) == {"added": [], "removed": []}, "an export equals the catalog")
     c.check(admin.json("POST", "/databases/portal/fork/copy")["warnings"] == ["these roles have grants on the source, but not on the fork: former"], "fork")

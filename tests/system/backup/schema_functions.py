@@ -30,7 +30,7 @@ def rqctl(c, node, *words):
 
 def fill(node):
     ask(node, "PUT", BASES[1])
-    return [execute(node, SCHEMA, INSERT, params="raft_index", base=base)["raft_index"] for base in BASES][-1]
+    return [execute(node, SCHEMA, INSERT, params="raft_index", base=base or "/databases/default")["raft_index"] for base in BASES][-1]
 
 
 def content(node):

@@ -82,7 +82,8 @@ def every_commit_is_there(c):
     late = [write(node, "INSERT INTO t(x) VALUES(1)") for _ in range(3)]
     signal_all(processes(node, "rq-store"), signal.SIGKILL)
     wait_for("the store is back", 60, lambda: read(node, "SELECT 1", late[2]).status == 200)
-    rows, saw = seen(node, "SELECT count(*) FROM t", late[1])
+    document = json.loads(read(node, "SELECT count(*) FROM t", late[1], "&complete=false").body)
+    rows, saw = document["results"][0]["values"], document["as_of"]
     c.check(all_are_right() and saw["index"] <= late[1] and rows == [[sum(index <= saw["index"] for index in late)]], "after a kill, a state says which it is: %s %s" % (rows, saw))
 
     for more in ("", "&vacuum"):
@@ -348,7 +349,7 @@ def writes_to_other_databases_are_no_gap(c):
     node = started(c)
     wait_for("a named database", 60, lambda: ask(node, "PUT", "/databases/shop").status == 201)
     write_in(node, "shop", "CREATE TABLE t(x)", "INSERT INTO t VALUES(1)")
-    between = write(node, "CREATE TABLE other(x)")
+    between = write_in(node, "default", "CREATE TABLE other(x)")
     dropped = write_in(node, "shop", "DROP TABLE t")
     state = json.loads(read_in(node, "shop", "SELECT 1", "&as_of=%d" % between).body)["as_of"]
     c.check(state["index"] == between and "incomplete" not in state, "the state is the requested one: %s" % state)

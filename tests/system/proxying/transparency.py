@@ -21,6 +21,7 @@ ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT co
 
 def sessions_and_refusals(c):
     front = c.front([one_node(c, "-fk", "-http-allow-origin", "https://app.example")])
+    write(front, "CREATE TABLE in_use(v)")
     ask(front, "PUT", "/databases/shop")
     for base in ("", "/databases/shop"):
         for pragma, setting in (("foreign_keys", 0), ("foreign_keys", 1), ("legacy_alter_table", 1), ("recursive_triggers", 1), ("ignore_check_constraints", 1)):
