@@ -11,7 +11,7 @@
         RULE(9, requests_are_atomic)      /* a request that doesn't ask for independent statements */                  \
         RULE(9, defaults_are_exact)       /* ADD COLUMN refuses a default that a REAL column would round */            \
         RULE(9, results_keep_values)      /* a value in a JSON result is converted only if that is exact */            \
-        RULE(9, reused_keys_fail)         /* an idempotency key that was first used for another request */             \
+        RULE(9, surplus_values_fail)      /* a text gets more values without a name than it has parameters */          \
         RULE(9, loads_refuse_wrong_data)  /* stale full-text indexes are rebuilt, and text in numbers is refused */    \
         RULE(9, loads_check_foreign_keys) /* the loaded keys must work, and somebody must have chosen enforcement */
 

@@ -36,7 +36,7 @@ static void open_database(void) {
 /* Prepared, bound, not run: what running does is SQLite's. */
 static void prepare_text(const Rq__Statement *text) {
         rq_bytes rest = rq_bytes_of(text->sql.data, text->sql.len);
-        parameter_cursor cursor = { text->parameters, text->n_parameters, 0 };
+        parameter_cursor cursor = { .parameters = text->parameters, .count = text->n_parameters };
         for (int i = 0; i < STATEMENTS_MAX && rest.size > 0; i++) {
                 char problem[PARAMETER_PROBLEM_BYTES];
                 statement st;

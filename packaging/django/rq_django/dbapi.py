@@ -74,7 +74,7 @@ def statement(sql: str, parameters: Parameters) -> Json:
     if isinstance(parameters, Mapping):
         used = set(re.findall(r"[:@$?]([\w$\x80-\U0010ffff]+)", sql))
         return {"sql": sql, "named_args": [{"name": ":" + name, "value": encode(parameters[name])} for name in parameters if name in used]}
-    if len(parameters) > sql.count("?"):  # rq would ignore the extra values
+    if len(parameters) > sql.count("?"):  # the exception that sqlite3 raises
         raise sqlite3.ProgrammingError(f"Incorrect number of bindings supplied: {len(parameters)} is more than the statement uses.")
     return {"sql": sql, "args": [encode(value) for value in parameters]}
 

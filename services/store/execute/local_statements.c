@@ -90,6 +90,7 @@ run_next local_read(request_run *r, const statement *st, parameter_cursor *curso
         char unbound[PARAMETER_PROBLEM_BYTES] = "";
         if (last && !answer_digest_sources(r, st, cursor))
                 return RUN_FAILED;
+        cursor->is_last = last;
         r->error = parameters_bind(st->stmt, cursor, entry_binding_level(r->c), unbound);
         if (r->error < 0)
                 return RUN_FAILED;

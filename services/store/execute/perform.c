@@ -541,6 +541,8 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
         atomic_fetch_add_explicit(&c->statement_count, 1, memory_order_relaxed);
         if (last && !answer_digest_sources(r, st, cursor))
                 return RUN_FAILED;
+        if (cursor != NULL)
+                cursor->is_last = last;
         const rq_err e = cursor != NULL ? parameters_bind(st->stmt, cursor, entry_binding_level(c), unbound)
                          : insert_values_bind(st->stmt, &c->row) == SQLITE_OK ? RQ_OK
                                                                               : RQ_ENOMEM;

@@ -286,7 +286,7 @@ static run_next run_first(request_run *r, const Rq__Statement *text, parameter_c
 /* Runs one statement of the request, as the client counts them: a text that may hold several. */
 static run_next run_text(request_run *r, const Rq__Statement *text) {
         rq_bytes rest = rq_bytes_of(text->sql.data, text->sql.len);
-        parameter_cursor cursor = { text->parameters, text->n_parameters, 0 };
+        parameter_cursor cursor = { .parameters = text->parameters, .count = text->n_parameters };
         run_next next = RUN_GOES_ON;
         bool any = false;
 

@@ -548,6 +548,7 @@ static rq_err run_text(db_reader *r, const Rq__Statement *in) {
                 statement st;
                 rq_bytes sql = rest;
                 rq_err e = statements_prepare(r->statements, sql, &st, &rest);
+                cursor.is_last = cursor.count > 0 && statements_blank(rest);
                 if (e < 0 || (slot && !r->open.open && st.problem != NULL))
                         return e;
                 if (st.problem != NULL && st.code == SQLITE_INTERRUPT) {

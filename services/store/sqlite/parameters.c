@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/parameter_name.h"
 #include "record.h"
+#include "sql_rules.h"
 
 enum { VARIABLES_MAX = 32766 }; /* as sqlite/connection.c limits them */
 enum { LETTER_NAME_BYTES_MAX = 126 };
@@ -159,6 +160,16 @@ static void bind_positions(binding *b) {
         }
 }
 
+static void check_surplus(binding *b) {
+        size_t left = 0;
+        while (next_without_name(b->cursor) != NULL)
+                left++;
+        if (left > 0)
+                (void) snprintf(b->problem, PARAMETER_PROBLEM_BYTES,
+                                "too many values: the SQL has no parameter for the last %zu. Write one ? for each",
+                                left);
+}
+
 rq_err parameters_bind(sqlite3_stmt *stmt, parameter_cursor *cursor, uint32_t level,
                        char problem[static PARAMETER_PROBLEM_BYTES]) {
         uint8_t bits[VARIABLES_MAX / 8 + 1];
@@ -172,6 +183,9 @@ rq_err parameters_bind(sqlite3_stmt *stmt, parameter_cursor *cursor, uint32_t le
         } else {
                 (level < SQL_RULES_0_7 ? bind_letter_names : bind_names)(&b);
                 bind_positions(&b);
+                if (cursor->is_last && cursor->at < cursor->count && is_good(&b) &&
+                    sql_rules_at(level).surplus_values_fail)
+                        check_surplus(&b);
         }
         rq_buf_done(&b.key);
         if (b.rc == SQLITE_NOMEM)

@@ -13,6 +13,7 @@
 typedef struct parameter_cursor {
         Rq__Parameter **parameters;
         size_t count, at;
+        bool is_last; /* no statement follows, so no value without a name may be left */
 } parameter_cursor;
 
 enum { PARAMETER_PROBLEM_BYTES = 256 };
