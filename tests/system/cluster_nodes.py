@@ -54,9 +54,18 @@ def document(response):
     return answer
 
 
+def needs_default_named(response):
+    """After a test has created a named database, the first table of the default one must be created by its name.
+    http_api/wrong_database.py tests that refusal."""
+    return response.status == 400 and b"this request names no database" in response.body
+
+
 def execute(node, *statements, params="", timeout=HANG, client=None, base=""):
     target = base + "/db/execute" + ("?" + params if params else "")
-    return document(ask(node, "POST", target, list(statements), timeout, client))
+    response = ask(node, "POST", target, list(statements), timeout, client)
+    if needs_default_named(response):
+        response = ask(node, "POST", "/databases/default" + target, list(statements), timeout, client)
+    return document(response)
 
 
 def query(node, statement, level="strong", params="", timeout=HANG, client=None, base=""):

@@ -13,7 +13,7 @@ import os
 import subprocess
 from dataclasses import dataclass, replace
 
-from cluster_nodes import PATIENT, Refused, document, wait_for
+from cluster_nodes import PATIENT, Refused, document, needs_default_named, wait_for
 from rqnode import Node, free_port
 
 ADMIN, ADMIN_PASSWORD = "admin", "the admin's password"
@@ -74,7 +74,8 @@ class Caller:
 
     def sql(self, *statements, params=""):
         """Runs writes. Raises Refused on any error."""
-        return document(self.request("POST", "/db/execute?" + params, list(statements)))
+        response = self.request("POST", "/db/execute?" + params, list(statements))
+        return self.within("default").sql(*statements, params=params) if needs_default_named(response) else document(response)
 
     def rows(self, statement, params="level=linearizable"):
         result = document(self.request("POST", "/db/query?" + params, [statement]))["results"][0]
