@@ -146,8 +146,8 @@ void entry_follow_level(entry_context *c, uint32_t level) {
 }
 
 uint32_t entry_binding_level(const entry_context *c) {
-        const bool is_held_back = c->level >= SQL_RULES_0_7 && statements_followed_level(c->statements) < SQL_RULES_0_7;
-        return is_held_back ? SQL_RULES_0_6 : c->level;
+        const uint32_t followed = statements_followed_level(c->statements);
+        return followed >= c->level ? c->level : followed < SQL_RULES_0_7 ? SQL_RULES_0_6 : followed;
 }
 
 rq_err entry_set_level(entry_context *c, uint32_t level) {

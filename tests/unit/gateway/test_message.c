@@ -124,7 +124,7 @@ static void propose(void **state) {
                 .timeout_us = 30000000,
                 .step_budget = UINT64_C(5000000000),
                 .statements = rq_buf_bytes(&run),
-                .transaction = true,
+                .scope = SCOPE_TRANSACTION,
                 .request_mode = true,
                 .render = { .timings = true, .raft_index = true },
         };
@@ -168,7 +168,7 @@ static void read_and_query(void **state) {
         rq_buf run = statements();
         message_query query = {
                 .statements = rq_buf_bytes(&run),
-                .transaction = true,
+                .scope = SCOPE_TRANSACTION,
                 .request_mode = true,
                 .render = { true, true, true, true, true, true },
                 .db_timeout_us = 5,
@@ -244,8 +244,8 @@ static void steps_and_keys(void **state) {
         char long_key[201] = {0};
         memset(long_key, 'k', sizeof long_key - 1);
         const message_key of_group = { .key = rq_bytes_text(long_key), .keep_s = 61, .use = use };
-        assert_int_equal(message_put_group(&key, 0, true, &of_group, (rq_bytes) {0}), RQ_OK);
-        assert_int_equal(message_put_group(&key, 0, false, &(message_key) {0}, (rq_bytes) {0}), RQ_OK);
+        assert_int_equal(message_put_group(&key, 0, SCOPE_TRANSACTION, &of_group, (rq_bytes) {0}), RQ_OK);
+        assert_int_equal(message_put_group(&key, 0, SCOPE_STATEMENT, &(message_key) {0}, (rq_bytes) {0}), RQ_OK);
         assert_int_equal(
                 message_send_propose(near_side.link, &(message_entry) { .request_id = 1, .more = rq_buf_bytes(&key) }),
                 RQ_OK);

@@ -25,7 +25,7 @@ static queued_write *put(write_queue *q, const char *text, uint64_t now_us) {
         rq_buf statements = {0};
         queued_write *w;
         assert_int_equal(rq_buf_append_text(&statements, text), RQ_OK);
-        assert_int_equal(write_queue_add(q, &statements, text[0] != '\0', false, now_us, &w), RQ_OK);
+        assert_int_equal(write_queue_add(q, &statements, text[0] != '\0', SCOPE_STATEMENT, now_us, &w), RQ_OK);
         assert_null(statements.data);
         return w;
 }
