@@ -10,6 +10,7 @@
 #include "arena.h"
 #include "base/checksum.h"
 #include "index_jump.h"
+#include "load_chunk.h"
 #include "log_entry.pb-c.h"
 #include "record.h"
 #include "session_notes.h"
@@ -155,6 +156,31 @@ static void test_golden_sql_entry_decodes(void **state) {
         (void) rq_arena_free(arena);
 }
 
+static rq_bytes read_sample(const char *path, uint8_t golden[static 256]) {
+        FILE *f = fopen(path, "rb");
+        assert_non_null(f);
+        const size_t n = fread(golden, 1, 256, f);
+        (void) fclose(f);
+        return rq_bytes_of(golden, n);
+}
+
+static void test_golden_samples_of_level_9_decode(void **state) {
+        uint8_t golden[256];
+        record_header header;
+        load_chunk chunk;
+        rq_bytes body;
+        (void) state;
+        const rq_bytes first = read_sample(RQ_GOLDEN_DIR "/record-keys-v1.bin", golden);
+        assert_int_equal(record_decode(first, &header, &body), RQ_OK);
+        assert_int_equal(header.flags & RECORD_KEYS_MASK, RECORD_KEYS_BY_DEFAULT);
+        const rq_bytes sample = read_sample(RQ_GOLDEN_DIR "/load-chunk-as-is-v1.bin", golden);
+        assert_true(load_chunk_decode(sample, &chunk, &body) == RQ_OK && chunk.as_is);
+        body = read_sample(RQ_GOLDEN_DIR "/sql-entry-atomic-v1.bin", golden);
+        Rq__SqlEntry *e = rq__sql_entry__unpack(NULL, body.size, body.data);
+        assert_true(e != NULL && e->atomic && e->n_groups == 1 && e->groups[0]->atomic);
+        rq__sql_entry__free_unpacked(e, NULL);
+}
+
 /* The session comes first, and its notes are as they were written. */
 static void test_golden_sessions_decode(void **state) {
         (void) state;
@@ -227,6 +253,7 @@ int main(void) {
                 cmocka_unit_test(test_kinds_have_the_level_that_brought_them),
                 cmocka_unit_test(test_golden_records_decode),
                 cmocka_unit_test(test_golden_jump_decodes),
+                cmocka_unit_test(test_golden_samples_of_level_9_decode),
                 cmocka_unit_test(test_golden_sql_entry_decodes),
                 cmocka_unit_test(test_golden_sessions_decode),
                 cmocka_unit_test(test_what_are_no_notes),

@@ -108,6 +108,14 @@ static void test_state_with_switched_keys_golden(void **state) {
         assert_false(foreign_keys_enforced(out.position.foreign_keys, true));
         assert_true(foreign_keys_initially(out.position.foreign_keys, false));
         rq_buf_done(&bytes);
+
+        in.position.foreign_keys = (foreign_keys_state) { .switched = true, .enforced = true, .is_default = true };
+        assert_int_equal(state_file_encode(&in, &bytes), RQ_OK);
+        check_golden("state-default-keys-v1.bin", bytes.data, bytes.size);
+        assert_int_equal(state_file_decode(rq_buf_bytes(&bytes), &out, &offset), RQ_OK);
+        assert_state_equal(&in, &out);
+        assert_true(out.position.foreign_keys.is_default);
+        rq_buf_done(&bytes);
 }
 
 static void test_state_with_sums_golden(void **state) {

@@ -225,7 +225,7 @@ static void test_killed_between_object_and_metadata(void **state) {
         assert_null(object_store_free(store));
 }
 
-static void check_golden(const char *path, uint32_t timeline) {
+static void check_golden(const char *path, uint32_t timeline, object_keys keys) {
         RQ_CLEANUP(rq_buf_done) rq_buf why = {0};
         object_store *store = open_folder();
         object_meta meta;
@@ -240,6 +240,7 @@ static void check_golden(const char *path, uint32_t timeline) {
         expect_owner(store, "orders.sqlite", 42, "0192f3a1-7c5e-7d10-8a2b-3c4d5e6f7081");
         assert_int_equal(object_head(store, "orders.sqlite", &meta, &why), RQ_OK);
         assert_int_equal(meta.timeline, timeline);
+        assert_int_equal(meta.keys, keys);
         write_file("orders.sqlite", "old"); /* which was there when it was written */
         make_old("orders.sqlite", 1795411800);
         expect_owner(store, "orders.sqlite", 41, "0192f3a1-7c5e-7d10-8a2b-3c4d5e6f7081");
@@ -248,8 +249,9 @@ static void check_golden(const char *path, uint32_t timeline) {
 
 static void test_golden(void **state) {
         (void) state;
-        check_golden(RQ_GOLDEN_DIR "/metadata.v1.json", 0);
-        check_golden(RQ_GOLDEN_DIR "/metadata-timeline.v1.json", 2);
+        check_golden(RQ_GOLDEN_DIR "/metadata.v1.json", 0, OBJECT_KEYS_UNKNOWN);
+        check_golden(RQ_GOLDEN_DIR "/metadata-timeline.v1.json", 2, OBJECT_KEYS_UNKNOWN);
+        check_golden(RQ_GOLDEN_DIR "/metadata-keys.v1.json", 2, OBJECT_KEYS_ON);
 }
 
 static void test_given_up(void **state) {
