@@ -11,9 +11,9 @@ from collections import defaultdict, namedtuple
 from itertools import count, pairwise
 
 import content
-import dropped_parents
 from changes import Change, changed_columns
 from content import listed, plain, quoted, strict
+from sql import dropped_parents
 
 # columns: {serial: name} of stored columns. key, uniques: tuples of column serials. references: {column serial: parent's name}.
 # rows: {serial: {column serial: value}}. locator: the expression that finds a row in SQLite, with {0} for the row's prefix.

@@ -6,11 +6,11 @@ Each method gets rq's outcome as `actual`. It looks at it only where rq has a ch
 import functools
 import re
 
-import dropped_parents
 from like_sqlite import differences as d
 from like_sqlite.plain import Connection, Error, Result
 from like_sqlite.vocabulary import SCHEMA
 from like_sqlite.words import CHANGES_ROWS, ends_transaction, words
+from sql import dropped_parents
 
 ANY_RESULT = Result()
 ORPHANED = Error("SQLITE_CONSTRAINT_FOREIGNKEY", None)
