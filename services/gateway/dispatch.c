@@ -249,10 +249,13 @@ static void begin_endpoint(exchange *ex) {
         const char *problem = request->idempotency_key.size + request->attempt.size > 0 ? idempotency_begin(ex) : NULL;
         if (ex->params.session.size > 0 && database_mark_of(ex->params.session) != ex->params.database)
                 problem = DATABASE_TOKEN_IS_FOREIGN("session");
+        const failure_answer *unnamed = endpoint_has(ex->endpoint, TRAIT_NEEDS_NAME)
+                                                ? database_refusal_of_unnamed(ex, request->method == METHOD_GET)
+                                                : NULL;
         if (problem != NULL)
                 api_refuse_invalid(ex, problem);
-        else if (endpoint_has(ex->endpoint, TRAIT_NEEDS_NAME) && database_refusal_of_unnamed(ex) != NULL)
-                api_refuse_failed(ex, database_refusal_of_unnamed(ex));
+        else if (unnamed != NULL)
+                api_refuse_failed(ex, unnamed);
         else if (ex->endpoint->functions->begin != NULL)
                 ex->endpoint->functions->begin(ex);
 }

@@ -140,7 +140,7 @@ static bool is_permitted(exchange *ex, uint64_t now_us) {
 /* Only here is it known whether the statements of /db/request, a transaction or Hrana write. False: it was refused. */
 static bool has_database(exchange *ex) {
         const operation_request *request = &ex->op->request;
-        const failure_answer *refusal = database_refusal_of_unnamed(ex);
+        const failure_answer *refusal = database_refusal_of_unnamed(ex, false);
         if (refusal == NULL || request->statements.size == 0 || request->changes_no_rows ||
             !(operation_is_write(ex) || request->writes))
                 return true;

@@ -92,14 +92,21 @@ transaction_mode database_transaction_mode(const gateway *gw, uint64_t database)
                                                             : TRANSACTIONS_DEFERRED;
 }
 
-const failure_answer *database_refusal_of_unnamed(const exchange *ex) {
-        static const failure_answer refusal = {
-                .status = 400, .error = ERROR_INVALID_REQUEST,
-                .text = "nothing was done: this request names no database, and only named ones are in use. Use the "
-                        "base URL /databases/NAME/, or pass --database NAME. The default database is named default. "
-                        "rqctl backup --all saves all of them",
+#define NAMES_NO_DATABASE                                                                                              \
+        "nothing was done: this request names no database, and only named ones are in use. Use the base URL "          \
+        "/databases/NAME/, or pass --database NAME. The default database is named default"
+
+const failure_answer *database_refusal_of_unnamed(const exchange *ex, bool is_backup) {
+        static const failure_answer of_write = {
+                .status = 400, .error = ERROR_INVALID_REQUEST, .text = NAMES_NO_DATABASE,
         };
-        return ex->params.is_unnamed && ex->gw->names->default_is_unused ? &refusal : NULL;
+        static const failure_answer of_backup = {
+                .status = 400, .error = ERROR_INVALID_REQUEST,
+                .text = NAMES_NO_DATABASE ". rqctl backup --all saves all of them",
+        };
+        if (!ex->params.is_unnamed || !ex->gw->names->default_is_unused)
+                return NULL;
+        return is_backup ? &of_backup : &of_write;
 }
 
 bool database_is_read_only(const exchange *ex) {

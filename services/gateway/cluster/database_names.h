@@ -27,7 +27,7 @@ transaction_mode database_transaction_mode(const gateway *gw, uint64_t database)
 bool database_is_read_only(const exchange *ex);
 
 /* For a write, a load or a backup. NULL, unless it names no database although only named ones are in use. */
-const failure_answer *database_refusal_of_unnamed(const exchange *ex);
+const failure_answer *database_refusal_of_unnamed(const exchange *ex, bool is_backup);
 
 /* Whether this node's store has announced that the database of this number is dropped or purged. */
 bool database_is_dropped(const gateway *gw, uint64_t database);

@@ -2,7 +2,10 @@
 #include "cluster/load_private.h"
 
 #include <stdio.h>
+#include <strings.h>
 
+#include "base/sql_scan.h"
+#include "load/file_kind.h"
 #include "load/load_preview.h"
 #include "load/load_table.h"
 #include "load/shell_lines.h"
@@ -16,6 +19,7 @@ enum {
         BOOT_BYTES_MIN = 32,
         TEXT_BYTES     = 256 * 1024,     /* of CSV or JSON, parsed in one loop iteration */
         LONG_ROW_BYTES = 4 * TEXT_BYTES, /* so much text is pending only if a row has not ended */
+        KEPT_BYTES     = 1024 * 1024,    /* of a body without a line end */
 };
 
 /* One pass of the parser of rows. On the thread, it has the table, its text, and the load's data and is_gathered. */
@@ -35,6 +39,9 @@ typedef struct body_load {
         audit_load *audit; /* NULL unless it is the SQL of an audited role */
         rq_err err;        /* of the latest gathering */
         char problem[LOAD_SOURCE_PROBLEM_BYTES];
+
+        bool may_be_joined; /* it has the content type of curl -d, and no line end so far */
+        rq_buf only_line;   /* the beginning of such a body */
 
         load_table *table; /* NULL: it has no rows */
         rq_buf text;       /* that was not parsed yet */
@@ -256,6 +263,50 @@ static void pump(load *l) {
                 use_gathered(b);
 }
 
+/* --- a file whose line ends curl -d has removed ------------------------------------------------------------------ */
+
+static bool is_form(rq_bytes type) {
+        static const char form[] = "application/x-www-form-urlencoded";
+        return type.size >= sizeof form - 1 && strncasecmp((const char *) type.data, form, sizeof form - 1) == 0;
+}
+
+static rq_err watch_line_ends(body_load *b, rq_bytes part) {
+        if (!b->may_be_joined || part.size == 0)
+                return RQ_OK;
+        if (memchr(part.data, '\n', part.size) == NULL && memchr(part.data, '\r', part.size) == NULL)
+                return b->only_line.size < KEPT_BYTES ? rq_buf_append_bytes(&b->only_line, part) : RQ_OK;
+        b->may_be_joined = false;
+        rq_buf_done(&b->only_line);
+        return RQ_OK;
+}
+
+static bool has_line_comment(rq_bytes sql) {
+        for (size_t at = 0; (at = sql_scan_skip_plain(sql, at)) < sql.size;) {
+                const sql_lexeme lexeme = sql_scan(sql, at);
+                if (lexeme.kind == SQL_LEXEME_COMMENT && sql.data[at] == '-')
+                        return true;
+                at = lexeme.end;
+        }
+        return false;
+}
+
+static bool is_json(rq_bytes text) {
+        const size_t at = sql_scan_skip_space(text, 0);
+        return at < text.size && (text.data[at] == '{' || text.data[at] == '[');
+}
+
+/* For a complete body. JSON, and SQL without a line comment, mean the same on one line. */
+static bool needs_line_ends(const body_load *b) {
+        const rq_bytes line = rq_buf_bytes(&b->only_line);
+        const char *advice;
+        if (!b->may_be_joined || line.size == 0)
+                return false;
+        const file_kind kind = file_kind_of(line, &advice);
+        if (kind != FILE_TEXT && kind != FILE_UTF8_MARKED)
+                return false;
+        return b->table != NULL ? !is_json(line) : has_line_comment(line);
+}
+
 /* --- the request ------------------------------------------------------------------------------------------------- */
 
 static bool release(load *l) {
@@ -266,6 +317,7 @@ static bool release(load *l) {
         b->table = load_table_free(b->table);
         b->audit = audit_load_free(b->audit);
         rq_buf_done(&b->text);
+        rq_buf_done(&b->only_line);
         return true;
 }
 
@@ -287,7 +339,9 @@ void load_begin(exchange *ex, load_mode mode) {
         load *l = load_new(ex, &input, sizeof(body_load), mode);
         if (l == NULL)
                 return;
-        const rq_err r = take_params((body_load *) l, &ex->params, problem);
+        body_load *b = (body_load *) l;
+        b->may_be_joined = mode != LOAD_BOOT && is_form(http_conn_request(ex->conn)->content_type);
+        const rq_err r = take_params(b, &ex->params, problem);
         if (r < 0) {
                 load_free(l);
                 if (r == RQ_EINVAL)
@@ -303,15 +357,22 @@ void load_begin(exchange *ex, load_mode mode) {
 
 void load_take_body(exchange *ex, rq_bytes part) {
         load *l = load_of(ex);
+        body_load *b = (body_load *) l;
         if (l->key.size > 0)
                 fingerprint_add(&l->request, part);
-        if (l->phase != LOAD_SKIPPING && load_source_add(body_load_of(ex)->source, part) < 0)
+        if (l->phase != LOAD_SKIPPING && (watch_line_ends(b, part) < 0 || load_source_add(b->source, part) < 0))
                 load_fail_busy(l, "out of memory, nothing was loaded");
         else
                 pump(l);
 }
 
 void load_complete(exchange *ex) {
-        body_load_of(ex)->is_complete = true;
-        pump(load_of(ex));
+        body_load *b = body_load_of(ex);
+        b->is_complete = true;
+        if (b->load.phase != LOAD_SKIPPING && needs_line_ends(b))
+                load_fail_invalid(&b->load, "nothing was loaded: the body has no line end, and curl -d removes those "
+                                            "of a file. Use curl -T FILE, or --data-binary @FILE with a final "
+                                            "line end");
+        else
+                pump(&b->load);
 }

@@ -173,10 +173,26 @@ static rq_err check_room(const json_body *b, size_t more) {
 /* Counts a statement or parameter. Each costs the store far more memory than its bytes. */
 static rq_err count_element(json_body *b) { return ++b->values > ELEMENTS_MAX ? RQ_ETOOBIG : RQ_OK; }
 
+/* Why SQLite would ignore a part of the SQL, such as the WHERE of a DELETE. NULL: it reads all of it. */
+static const char *find_hidden_sql(rq_bytes sql) {
+        while (sql.size > 0 && sql.data[sql.size - 1] == '\0')
+                sql.size--;
+        if (sql.size > 0 && memchr(sql.data, '\0', sql.size) != NULL)
+                return "a NUL character hides the SQL after it. Remove it, or pass the text that has it as a parameter";
+        return sql_scan_find_cr_comment(sql, &(size_t) {0}) ? SQL_SCAN_CR_COMMENT_TEXT : NULL;
+}
+
 static int put_sql(json_body *b, rq_bytes sql) {
         int stopped;
         if (!is_text(b, sql, &stopped))
                 return stopped;
+        const char *hidden = find_hidden_sql(sql);
+        if (hidden != NULL) {
+                char problem[JSON_BODY_PROBLEM_BYTES];
+                (void) snprintf(problem, sizeof problem, "statement %llu: %s",
+                                (unsigned long long) b->result.statement_count + 1, hidden);
+                return wrong(b, problem);
+        }
         rq_err r = count_element(b);
         if (r >= 0)
                 r = check_room(b, sql.size);
@@ -617,8 +633,9 @@ rq_err json_body_of_text(rq_bytes sql, rq_buf *out, json_body_result *ret_result
 void json_body_take_text(json_body *b, rq_bytes sql) {
         b->complete = true;
         b->err = json_body_of_text(sql, b->out, &b->result);
-        if (sql_scan_find_cr_comment(sql, &(size_t) {0}))
-                (void) stop(b, SQL_SCAN_CR_COMMENT_TEXT);
+        const char *hidden = find_hidden_sql(sql);
+        if (hidden != NULL)
+                (void) stop(b, hidden);
 }
 
 bool json_body_is_heavy(const json_body *b) {

@@ -157,7 +157,7 @@ static const cluster_member *first_local(const cluster_members *members) {
 }
 
 /* With --from, a node on this machine still names the extensions. */
-static int run_anywhere(backup_job *j) {
+static int run_anywhere(backup_job *j, const char *task) {
         RQ_CLEANUP(cluster_members_done) cluster_members members = {0};
         const control *c = j->c;
         const char *container = getenv("RQ_DATA_DIR");
@@ -176,7 +176,9 @@ static int run_anywhere(backup_job *j) {
         if (c->from != NULL)
                 return run_here(j, (const char *const[]) { NULL });
         session_error(&j->c->s, "cannot find the backup configuration. Run this command where rqctl init ran (or pass "
-                      "--dir), or as root on a node. To read backups from anywhere, pass --from CONFIG");
+                      "--dir), or as root on a node. %s",
+                      strcmp(task, "now") == 0 ? "For a node that you started yourself, run rqd backup-now DATA_DIR"
+                                               : "To read backups from anywhere, pass --from CONFIG");
         return -1;
 }
 
@@ -240,7 +242,7 @@ static void report_error(session *s, rq_bytes text) {
 
 bool job_run(backup_job *j, const char *task) {
         session *s = &j->c->s;
-        const int code = !http_cancelled && finish_request(j, task) && open_output(j) ? run_anywhere(j) : -1;
+        const int code = !http_cancelled && finish_request(j, task) && open_output(j) ? run_anywhere(j, task) : -1;
         if (code < 0 || http_cancelled) {
                 s->failed = true;
                 return false;

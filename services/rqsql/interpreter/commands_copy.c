@@ -204,6 +204,12 @@ static void say_loaded(session *s, http_answer *answer) {
                                rows != NULL ? (const char *) rows->text.data : "0", target_database_find(s).note);
 }
 
+/* Whether the node's error suggests options of a load, which \copy doesn't take. */
+static bool suggests_options(rq_bytes error) {
+        static const char option[] = "ask=no";
+        return error.size > 0 && memmem(error.data, error.size, option, sizeof option - 1) != NULL;
+}
+
 static rq_err put_path(rq_buf *path, const copy_line *line) {
         rq_err r = rq_buf_append_text(path, "db/load?table=");
         if (r >= 0)
@@ -236,6 +242,7 @@ static void load(session *s, const copy_line *line, const char *name, upload *u)
                 (void) fclose(file);
                 correct_line(&answer.body, shift);
         }
+        const bool needs_import = suggests_options(rq_buf_bytes(&answer.body));
         if (u->rows.problem[0] != '\0')
                 session_error(s, "%s: %s", name, u->rows.problem);
         else if (any && file == NULL)
@@ -246,6 +253,9 @@ static void load(session *s, const copy_line *line, const char *name, upload *u)
                 session_refused(s, &answer, true);
         else
                 say_loaded(s, &answer);
+        if (needs_import && !s->json_errors)
+                (void) fputs("Hint: these options belong to .import, not to \\copy. For example: .import FILE TABLE "
+                             "ask=no\n", stderr);
 }
 
 static FILE *open_source(session *s, const copy_line *line, const char *path) {

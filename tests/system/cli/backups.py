@@ -156,6 +156,7 @@ def a_copy_and_a_point_in_time(c):
 
 def mistakes(c):
     c.expect(1, "where rqctl init ran" if not os.path.exists("/etc/rq/rq.conf") else "", "rqctl backups -H 127.0.0.1:%d" % free_port())
+    c.expect(1, "rqd backup-now DATA_DIR" if not os.path.exists("/etc/rq/rq.conf") else "", "rqctl backups now -H 127.0.0.1:%d" % free_port())
     c.start(1)
     c.shop()
     for code, text, words in ((1, "earliest restore point", "restore shop --as x --to-time -1h"), (2, "in the future", "restore shop --to-time '2099-01-01 10:00'"),

@@ -205,6 +205,8 @@ def wrong_copies(case):
                         ("k(nope) to kept", "no such column"), ("nope to kept", "no such table"), ("k", "from or to"), ("", "usage: \\copy")):
         code, out, err = s.run("\\copy %s\n" % line)
         case.check(code == 1 and words in err and out == "", "\\copy %s: %d %r %r" % (line, code, out, err))
+    code, out, err = s.run("CREATE TABLE prices(n REAL);\n\\copy prices from stdin\nn/a\n\\.\n")
+    case.check(code == 1 and "Hint: these options belong to .import" in err, "text among numbers: %d %r" % (code, err))
     case.check(s.run("SELECT count(*) AS n FROM k", "-m", "csv")[1] == "n\n0\n" and has(s, "kept", "before") is True, "nothing of it was loaded, and the old file stays")
     code, out, err = s.run("\\copy nope from stdin\nDROP TABLE k;\n\\.\nSELECT count(*) AS n FROM k;\n", "-m", "csv", *GO_ON)
     case.check(code == 1 and out == "n\n0\n", "rows for no table aren't taken for statements: %d %r %r" % (code, out, err))

@@ -891,7 +891,7 @@ def check_large_bodies(b):
     for target in ("/db/execute", "/db/request", "/db/query", "/db/query?level=none"):
         for sql in ("SELECT 1;\0", "\0", "SELECT 1; -- a\0b", "SELECT 1; \0 SELECT 2"):
             ends.append(client.request("POST", target, json.dumps([sql]), timeout=PATIENCE).status)
-    b.check("NUL in SQL ends the text", ends == [200] * len(ends), str(sorted(set(ends))))
+    b.check("NUL in SQL is accepted only at its end", ends == [200, 200, 400, 400] * 4, str(sorted(set(ends))))
 
     client.request("POST", "/db/execute", '["CREATE TABLE many (n)"]')
     body = json.dumps([["INSERT INTO many VALUES (?)", n] for n in range(100000)])

@@ -101,6 +101,7 @@ def only_named_databases(c):
                                      ("GET", "/db/backup", None), ("GET", "/dump", None)):
             response = root.ask(method, target, body)
             c.check(b"names no database" in response.body, f"{target}: {response.status} {response.body[:200]}")
+            c.check((b"backup --all" in response.body) == (method == "GET"), f"{target}: only a backup gets advice on backups")
         s = root.socket()
         with s.socket:
             s.hello()

@@ -181,6 +181,13 @@ def cut_off_and_wrong(case):
     form = b'--x\r\nContent-Disposition: form-data; name="file"; filename="hat.sql"\r\n\r\n' + dump.encode() + b"\r\n--x--\r\n"
     status, _, body = load_backup.ask(node, "POST", "/db/load", form, {"Content-Type": "multipart/form-data; boundary=x"})
     case.check(status == 400 and b"curl -T" in body, "curl -F: %d %r" % (status, body))
+    insert = b"INSERT INTO hat VALUES('--');"
+    for target, data, wanted in (("", b"-- rows" + insert, 400), ("", insert + b"-- more" + insert * 50000, 400), ("?table=cap", b"id,name1,a2,b", 400),
+                                 ("", insert, 200), ("", b"-- rows\n" + insert, 200), ("", gzip.compress(b"-- rows\n" + insert, mtime=0), 200),
+                                 ("?table=cap", b"id,name\n1,a", 200), ("?table=cap", b' [{"id":2,"name":"b"}]', 200)):
+        status, _, body = load_backup.ask(node, "POST", "/db/load" + target, data, {"Content-Type": "application/x-www-form-urlencoded"})
+        case.check(status == wanted and (b"--data-binary" in body) == (wanted == 400), "curl -d %r: %d %r" % (data[:60], status, body))
+    case.check(query(node, "SELECT (SELECT count(*) FROM hat), count(*) FROM cap") == [(6, 2)], "a refused body has written")
     answer = json.loads(case.load(node, b"SELECT name FROM hat")[1])
     case.check("error" not in answer["results"][0], "a SELECT does no harm")
 

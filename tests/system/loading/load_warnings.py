@@ -194,6 +194,15 @@ def cr_line_endings(c):
         file.write(hidden.encode())
     c.check(cause in harness.tool(c, node, os.path.join(node.work_dir, "rqlite"), stdin=".read f.sql\n", env={}).stdout, "as rqlite's shell")
     c.check(cause in Base(node).ask("POST", "/db/execute", hidden, Content_Type="text/plain").body.decode(), "a plain text request")
+    for sql, words in (("DELETE FROM t -- only one\rWHERE v = 2", cause), ("DELETE FROM t\0 WHERE v = 2", "a NUL character")):
+        for statement in (sql, [sql], [sql + " OR v = ?", 3]):
+            for target in ("/db/execute", "/db/request", "/db/execute?queue&wait", "/db/tx"):
+                response = Base(node).ask("POST", target, [row, statement])
+                said = response.body.decode()
+                c.check(response.status == 400 and "statement 2: " in said and words in said, f"{target} {statement!r}: {said}")
+        c.check(words in Base(node).ask("POST", "/db/execute", sql, Content_Type="text/plain").body.decode(), f"{sql!r} as plain text")
+    execute(node, row + " -- trailing NULs\r\0\0")
+    c.check(query(node, "SELECT count(*) FROM t") == [(5 * len(harmless) + 1,)], "only the request with trailing NULs has written")
 
 
 def warnings_reach_an_owner(c):
