@@ -238,7 +238,8 @@ static void log_profile(struct divergence *d, const outcomes_member *m) {
         char peer[MEMBERSHIP_NODE_MAX + 32];
         if (t == NULL || d->profile.digest == 0 || m->profile == 0 || t->logged_profile == m->profile)
                 return;
-        if (((m->foreign_keys ^ d->profile.foreign_keys) & PROFILE_KEYS_SWITCHED) != 0)
+        if (((m->foreign_keys ^ d->profile.foreign_keys) & PROFILE_KEYS_SWITCHED) != 0 &&
+            m->extensions == d->profile.extensions && strcmp(m->sqlite_version, d->profile.sqlite_version) == 0)
                 return; /* one of the two hasn't reached the switch yet */
         t->logged_profile = m->profile;
         if (m->profile == d->profile.digest)

@@ -163,7 +163,8 @@ static rq_err trouble_of(const entry_context *c, int code) {
 static rq_err put_request_error(rq_buf *out, json_options form, error_code code, const char *text) {
         rq_err r = rq_buf_append_text(out, "{\"results\":[");
         if (r >= 0 && form.repeats_error && !form.typed)
-                r = rq_buf_printf(out, "{\"error\":\"%s\",\"code\":\"%s\"}", text, error_code_name(code));
+                r = form.codes ? rq_buf_printf(out, "{\"error\":\"%s\",\"code\":\"%s\"}", text, error_code_name(code))
+                               : rq_buf_printf(out, "{\"error\":\"%s\"}", text);
         if (r >= 0)
                 r = rq_buf_printf(out, "],\"error\":\"%s\"", text);
         if (r < 0 || !form.codes)

@@ -10,7 +10,6 @@ from deployment import PATIENCE
 from model import Model, failed
 from rqnode import HttpFailure
 from steps import action, generator
-from steps.writes import compare_results
 
 
 def ordinary_writer(rng, trial):
@@ -118,24 +117,19 @@ def concurrent_streams(rng, trial):
 
 @action("mistake")
 def mistake(trial, step):
-    """A request with a misspelled parameter, or with the Idempotency-Key of other statements, is accepted with a warning."""
+    """A request with a misspelled parameter, or with the Idempotency-Key of other statements, is refused and changes nothing."""
     node, statements = trial.node(), step["sql"]
     if "parameters" in step:
-        reply = trial.request(node, "POST", "/db/request", statements, typed=True, **step["parameters"])
-        if trial.number:        # A base URL refuses it instead.
-            trial.verify("refused mistake")
-            if reply.status != 400:
-                raise Fault("mistake: not refused", reply.error() or "success")
-            return "exact"
-        compare_results("mistake", statements, trial.model.request(statements), reply)
+        status, reply = 400, trial.request(node, "POST", "/db/request", statements, typed=True, **step["parameters"])
     else:
         key = {"Idempotency-Key": "%s-%d" % (trial.directory.rpartition("/")[2], step["id"])}
         trial.request(node, "POST", "/db/execute", statements, key)
         trial.model.request(statements)
-        reply = trial.request(node, "POST", "/db/execute", [*statements, *statements], key)
-    trial.record(step, "rows")
-    if not any(name.startswith("warning") for name in reply.json()):
-        raise Fault("mistake: no warning", reply.body.decode(errors="replace")[:300])
+        trial.record(step, "rows")
+        status, reply = 422, trial.request(node, "POST", "/db/execute", [*statements, *statements], key)
+    trial.verify("refused mistake")
+    if reply.status != status:
+        raise Fault("mistake: not refused", reply.error() or "success")
     return "exact"
 
 

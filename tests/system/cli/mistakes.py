@@ -29,7 +29,7 @@ NO_PATH = "no such path below a database's base URL. A base URL is /databases/NA
 # Who, the request, its statement or JSON body; the status, the whole body (None: any), words of X-Rq-Reason (None: no header).
 REQUESTS = [
     ("admin", "POST /db/query", "SELECT * FROM orders", 200, NO_TABLE, "went to the default database"),
-    ("admin", "POST /db/execute", "INSERT INTO orders VALUES(1)", 200, NO_TABLE, "went to the default database"),
+    ("admin", "POST /db/execute", "INSERT INTO orders VALUES(1)", 400, None, None),
     ("admin", "POST /databases/default/db/query", "SELECT * FROM orders", 200, NO_TABLE, None),
     ("admin", "POST /db/query", "SELECT 'no such table: x' AS error", 200, None, None),
     ("owner", "POST /db/query", "SELECT 1", 403, "user shop lacks any privilege in the database default\n", "base URL"),
@@ -86,7 +86,7 @@ REQUESTS = [
 SHOP = ["rqsql", "--database", "shop"]
 COMMANDS = [
     ("admin", ["rqsql", "SELECT * FROM orders"], ["Error: no such table: orders\nHint: you are in the database default", "--database shop"]),
-    ("admin", ["rqsql", "INSERT INTO orders VALUES(1)"], ["--database shop"]),
+    ("admin", ["rqsql", "INSERT INTO orders VALUES(1)"], ["names no database", "--database NAME"]),
     ("admin", ["rqsql", "SELECT * FROM nowhere"], ["you are in the database default. .tables"]),
     ("admin", [*SHOP, "SELECT * FROM posts"], ["--database blog"]),
     ("owner", [*SHOP, "SELECT * FROM posts"], ["no such table", "!blog"]),

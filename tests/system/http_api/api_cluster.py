@@ -77,7 +77,7 @@ def without_leader():
             get("/nodes", R(r".*error.*"), has={"Content-Type": JSON_TYPE}),
             Row("GET", "/db/execute", None, 405, ""), get("/nothing", "", 404),
             execute("garbage", "invalid JSON body: line 1, column 1: expected a JSON value; strings need double quotes. Send an array of statements: [\"SELECT 1\"]\n", status=400, name="a body that is wrong is so also then"),
-            execute('["PRAGMA journal_mode=DELETE"]', J('{"results":[],"error":"disallowed pragma","code":"SQLITE_AUTH"}'))]
+            execute('["PRAGMA journal_mode=DELETE"]', J('{"results":[{"error":"disallowed pragma","code":"SQLITE_AUTH"}],"error":"disallowed pragma","code":"SQLITE_AUTH"}'))]
     rows += [get("/db/query?q=SELECT%201&level=" + level, NO_LEADER, 503) for level in ("weak", "linearizable", "strong", "auto")]
     return rows
 

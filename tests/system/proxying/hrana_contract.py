@@ -58,7 +58,7 @@ def origins(c):
                                   ("/", {"Origin": "http://db.test:4000"}, 101), ("/", {"Origin": "http://db.test:4001"}, 403),
                                   ("/", {**evil, "Content-Type": "application/json"}, 403), ("/", {**evil, "X-Forwarded-Host": "evil.test"}, 101),
                                   ("/", {"Sec-Fetch-Site": "cross-site"}, 403), ("/", {**evil, "Sec-Fetch-Site": "same-origin"}, 101),
-                                  ("/any/path", evil, 403), ("/?timeout=x", {}, 400), ("/?level=strong", {}, 101)):
+                                  ("/any/path", evil, 404), ("/databases/default/", evil, 403), ("/?timeout=x", {}, 400), ("/?level=strong", {}, 101)):
         found = [handshake(target, path, headers) for target in (front.node, front)]
         c.check(found == [status, status], "%s %s: the node and the proxy say %s" % (path, headers, found))
     for kind, status in (("text/plain", 403), ("application/json", 200)):

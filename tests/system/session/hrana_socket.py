@@ -88,6 +88,7 @@ class Socket:
 def rollback_without_transaction(c):
     """It succeeds only as the first statement of a stream. rq-proxy gives the streams of a named database a baton from the start."""
     node = ready(c)
+    node.client().request("POST", "/db/execute", '["CREATE TABLE t(v)"]')
     node.client().request("PUT", "/databases/shop")
     url = json.loads(node.client().request("POST", "/session").body)["path"]
     rollback, close = execute("ROLLBACK"), {"type": "close_stream"}

@@ -136,8 +136,9 @@ def keys(node, client, tally):
 
     execute(node, "CREATE TABLE k(id INTEGER PRIMARY KEY, v UNIQUE)")
     twice, returning = ["INSERT INTO k(v) VALUES('a')"] * 2, ["INSERT INTO k(v) VALUES(random()) RETURNING v"]
-    first = write("one", twice)
-    tally.check("UNIQUE" in first[1] and write("one", twice) == first and write("one", ["INSERT INTO k(v) VALUES('b')"])[0] == 422, "a key that was used: %s" % first[1])
+    each = "/db/execute?transaction=false"
+    first = write("one", twice, each)
+    tally.check("UNIQUE" in first[1] and write("one", twice, each) == first and write("one", ["INSERT INTO k(v) VALUES('b')"])[0] == 422, "a key that was used: %s" % first[1])
     rows = write("two", returning, "/db/request")
     node.stop()
     node.start()

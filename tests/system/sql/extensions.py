@@ -54,7 +54,7 @@ def functions(c):
         node = c.ready("-extensions-path", paths)
         c.check(query(node, "SELECT rot13('Hello'), dice()") == [("Uryyb", 4)], "in a read")
         execute(node, "CREATE TABLE t(v TEXT CHECK (rot13(v) <> 'ab'))", "INSERT INTO t VALUES(rot13('fiona'))")
-        refused = json.loads(ask(node, "POST", "/db/execute", ["INSERT INTO t VALUES(dice())", "INSERT INTO t VALUES('no')"]).body)
+        refused = json.loads(ask(node, "POST", "/db/execute?transaction=false", ["INSERT INTO t VALUES(dice())", "INSERT INTO t VALUES('no')"]).body)
         errors = [r.get("error", "") for r in refused["results"]]
         c.check("its result may differ between nodes" in errors[0], "dice() in a write: %s" % errors)
         c.check("CHECK constraint failed" in errors[1], "a CHECK that calls rot13(): %s" % errors)

@@ -246,7 +246,7 @@ static void backups_name_format_and_tables(void **state) {
                 { "/db/backup?vacuum", 2, "" },
                 { "/db/backup?fmt=sql", 3, "" },
                 { "/db/backup?fmt=sql&tables=a,%20b%20,,c%2Cd", 3, "a,b,c,d," },
-                { "/db/backup?fmt=bogus&tables=", 0, "" },
+                { "/db/backup?fmt=sql&tables=", 3, "" },
         };
         (void) state;
         for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -257,6 +257,7 @@ static void backups_name_format_and_tables(void **state) {
                 assert_int_equal(f.last_backup, rows[i].format);
                 assert_string_equal(f.last_tables, rows[i].tables);
         }
+        expect_part(h, "GET", "/db/backup?fmt=bogus", NULL, 400, "fmt");
         expect_answer(h, "GET", "/db/query?q=SELECT", NULL, 200, SELECTED);
         assert_int_equal(fake_now().last_backup, -1);
 }
@@ -286,16 +287,19 @@ static void bodies_are_checked(void **state) {
         (void) state;
         expect_answer(h, "POST", "/db/execute", "", 400, "invalid JSON body: line 1, column 1: there is nothing\n");
         expect_answer(h, "POST", "/db/query?q=SELECT%201", NULL, 400,
-                      "invalid JSON body: line 1, column 1: there is nothing\n");
+                      "a POST request has its SQL in the body: omit q, or use GET\n");
         expect_answer(h, "POST", "/db/request", "[]", 400, "no statements\n");
         expect_answer(h, "POST", "/db/query", "{}", 400,
                       "invalid request: line 1, column 1: a list of statements is expected here, such as "
                       "[\"SELECT 1\"]\n");
         expect_answer(h, "POST", "/db/query", "[[\"SELECT ?\",[256]]]", 400, "unsupported type 256\n");
         expect_answer(h, "POST", "/db/execute", "[\"PRAGMA journal_mode=DELETE\"]", 200,
-                      "{\"results\":[],\"error\":\"disallowed pragma\",\"code\":\"SQLITE_AUTH\"}");
+                      "{\"results\":[{\"error\":\"disallowed pragma\",\"code\":\"SQLITE_AUTH\"}],"
+                      "\"error\":\"disallowed pragma\",\"code\":\"SQLITE_AUTH\"}");
         expect_answer(h, "POST", "/db/execute?pretty", "[\"INSERT\",\"PRAGMA query_only=ON\"]", 200,
-                      "{\n    \"results\": [],\n    \"error\": \"disallowed pragma\",\n"
+                      "{\n    \"results\": [\n        {\n            \"error\": \"disallowed pragma\",\n"
+                      "            \"code\": \"SQLITE_AUTH\"\n        }\n    ],\n"
+                      "    \"error\": \"disallowed pragma\",\n"
                       "    \"code\": \"SQLITE_AUTH\"\n}");
 }
 
@@ -760,7 +764,8 @@ static void nodes_and_leader(void **state) {
         char text[512];
         (void) snprintf(text, sizeof text, "{\"n1\":%s", element);
         expect_part(h, "GET", "/nodes", NULL, 200, text);
-        expect_part(h, "GET", "/nodes?ver=3&nonvoters", NULL, 200, text);
+        expect_part(h, "GET", "/nodes?ver=1&nonvoters", NULL, 200, text);
+        expect_part(h, "GET", "/nodes?ver=3", NULL, 400, "ver");
         (void) snprintf(text, sizeof text, "{\"nodes\":[%s", element);
         expect_part(h, "GET", "/nodes?ver=2", NULL, 200, text);
         expect_part(h, "GET", "/leader", NULL, 200, element);
@@ -813,7 +818,8 @@ static void leadership_is_handed_over(void **state) {
                 assert_int_equal(reply_header(&r, "X-Rqlite-Served-By") != NULL, r.status == 200);
                 reply_done(&r);
         }
-        expect_answer(h, "POST", "/leader", "{\"id\":\"zz\"}", 200, ""); /* no content type: not read */
+        /* The body counts also without a content type. */
+        expect_answer(h, "POST", "/leader", "{\"id\":\"zz\"}", 500, "stepdown: node not found in cluster\n");
         assert_false(fake_now().last_wait);
         reply r = ask_for_leader("/leader?wait", "{\"id\":\"n3\"}");
         assert_int_equal(r.status, 200);
@@ -968,9 +974,10 @@ static void redirections(void **state) {
         expect_part(h, "POST", "/db/execute?redirect", "[\"INSERT\"]", 200,
                     "last_insert_id"); /* the leader serves itself */
         harness_do(h, job_follow, &follower);
-        reply r = ask(h, "POST", "/db/execute?redirect&pretty&x=%41%2B", "[\"INSERT\"]");
+        reply r = ask(h, "POST", "/db/execute?redirect&pretty&timeout=%31%30s", "[\"INSERT\"]");
         assert_int_equal(r.status, 301);
-        assert_string_equal(reply_header(&r, "Location"), "http://10.1.2.3:4001/db/execute?redirect&pretty&x=%41%2B");
+        assert_string_equal(reply_header(&r, "Location"),
+                            "http://10.1.2.3:4001/db/execute?redirect&pretty&timeout=%31%30s");
         reply_done(&r);
         r = ask(h, "GET", "/db/query?q=SELECT&redirect&level=none", NULL);
         assert_int_equal(r.status, 200);

@@ -80,7 +80,7 @@ static void pipelined_requests_are_answered_in_order(void **state) {
 static void a_request_in_single_bytes(void **state) {
         (void) state;
         client *c = client_new(h);
-        const char *text = "POST /db/execute?x HTTP/1.1\r\nHost: x\r\nContent-Type: "
+        const char *text = "POST /db/execute?pretty HTTP/1.1\r\nHost: x\r\nContent-Type: "
                            "application/json\r\nContent-Length: " INSERT_SIZE "\r\n\r\n" INSERT;
         for (const char *p = text; *p != '\0'; p++) {
                 client_send_bytes(c, p, 1);
@@ -293,7 +293,7 @@ static void what_clients_really_send(void **state) {
                 "GET /db/query?q=SELECT%201,'\xc3\xa4\xf0\x9f\x98\x80' HTTP/1.1\r\nHost: x\r\n\r\n", /* curl, of a text
                                                                                                         as it is typed
                                                                                                       */
-                "GET /db/query?\xc3\xa4&q=SELECT%201 HTTP/1.0\r\n\r\n",
+                "GET /db/query?q=SELECT%201%20AS%20\xc3\xa4 HTTP/1.0\r\n\r\n",
                 "GET /db/query?q=SELECT%201 HTTP/1.1\r\nHost:\r\n\r\n", /* through a unix socket */
                 "\r\nGET /db/query?q=SELECT%201 HTTP/1.1\r\nHost: x\r\nA:\r\n\r\n",
                 "POST /db/execute HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n11  \r\n" INSERT

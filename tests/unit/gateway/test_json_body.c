@@ -374,7 +374,7 @@ static void large_values_and_many_keys(void **state) {
                 assert_int_equal(rq_buf_append_text(&body, i % 1000 == 0 ? "\\n" : "a"), RQ_OK);
         assert_int_equal(rq_buf_append_text(&body, "\",{"), RQ_OK);
         for (int i = 0; i < KEYS; i++)
-                assert_int_equal(rq_buf_printf(&body, "%s\"k%d\":%d", i > 0 ? "," : "", i % (KEYS / 2), i), RQ_OK);
+                assert_int_equal(rq_buf_printf(&body, "%s\"k%d\":%d", i > 0 ? "," : "", i, i), RQ_OK);
         assert_int_equal(rq_buf_append_text(&body, "}]]"), RQ_OK);
         begin(&o);
         for (size_t at = 0; at < body.size; at += 4093)
@@ -387,9 +387,9 @@ static void large_values_and_many_keys(void **state) {
         (void) statements_copy(bytes, rq_buf_bytes(&o.run), STATEMENTS_OF_QUERY);
         Rq__Request *query = rq__request__unpack(NULL, size, bytes);
         assert_non_null(query);
-        assert_int_equal(query->statements[0]->n_parameters, 1 + KEYS / 2);
+        assert_int_equal(query->statements[0]->n_parameters, 1 + KEYS);
         assert_int_equal(query->statements[0]->parameters[0]->value->text.len, SIZE);
-        assert_int_equal(query->statements[0]->parameters[1]->value->integer, KEYS / 2);
+        assert_int_equal(query->statements[0]->parameters[KEYS]->value->integer, KEYS - 1);
         rq__request__free_unpacked(query, NULL);
         free(bytes);
         rq_buf_done(&o.run);

@@ -131,8 +131,11 @@ static void test_values_are_kept(void **state) {
         expect_in_response(b, "[[\"pending\"]]", "ALTER TABLE t ADD COLUMN s DEFAULT pending",
                            "CREATE TRIGGER never AFTER UPDATE ON t BEGIN SELECT raise(ABORT, 'fired'); END",
                            "ALTER TABLE t ALTER COLUMN s TO s DEFAULT CURRENT_TIME", "SELECT s FROM t");
-        expect_in_response(b, "[[1]]", "ALTER TABLE t ADD COLUMN big REAL DEFAULT 9007199254740993",
-                           "CREATE INDEX i ON t(big)", "ALTER TABLE t ALTER COLUMN s TO s DEFAULT 1",
+        const auto level = b->feature_level;
+        b->feature_level = SQL_RULES_0_7; /* later rules refuse such a default */
+        expect_in_response(b, "results", "ALTER TABLE t ADD COLUMN big REAL DEFAULT 9007199254740993");
+        b->feature_level = level;
+        expect_in_response(b, "[[1]]", "CREATE INDEX i ON t(big)", "ALTER TABLE t ALTER COLUMN s TO s DEFAULT 1",
                            "SELECT count(*) FROM t INDEXED BY i WHERE big = 9007199254740992.0");
         expect_in_response(b, "\"error\":\"ALTER COLUMN can't change a generated column",
                            "ALTER TABLE t ADD COLUMN g AS (id + 1)", "ALTER TABLE t ALTER COLUMN g TO g AS (id + 2)");

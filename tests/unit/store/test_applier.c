@@ -72,7 +72,8 @@ static void test_a_session_begins_with_its_notes(void **state) {
                           "\"integer\",\"integer\"],\"values\":[[41,3,9]]},{}],\"session\":\"-1-2-9-1-a-20-20-0\"\n"
                           "{\"results\":[{\"error\":\"not known, since the last write or its answer was lost\"},"
                           "{\"rows_affected\":1},{}],\"session\":\"-1-3-29-1-a-0-0-5\"\n"
-                          "{\"results\":[],\"error\":\"the notes of this session can't be read: begin a new one\"\n");
+                          "{\"results\":[{\"error\":\"the notes of this session can't be read: begin a new one\"}],"
+                          "\"error\":\"the notes of this session can't be read: begin a new one\"\n");
 }
 
 /* SQLite's own number is that of the entry before, and another one after a restart. */
@@ -422,8 +423,8 @@ static void test_deferred_foreign_keys_belong_to_their_unit(void **state) {
                 "{\"results\":[{\"error\":\"FOREIGN KEY constraint failed\"}]\n"
                 "{\"results\":[{\"last_insert_id\":2,\"rows_affected\":1}]\n"
                 "{\"results\":[{\"last_insert_id\":1,\"rows_affected\":1},{\"last_insert_id\":3,\"rows_affected\":1}]\n"
-                "{\"results\":[{\"last_insert_id\":2,\"rows_affected\":1}],\"error\":\"FOREIGN KEY constraint "
-                "failed\"\n"
+                "{\"results\":[{\"last_insert_id\":2,\"rows_affected\":1},{\"error\":\"FOREIGN KEY constraint "
+                "failed\"}],\"error\":\"FOREIGN KEY constraint failed\"\n"
                 "{\"results\":[{\"columns\":[\"p\"],\"types\":[\"integer\"],\"values\":[[5]],\"error\":\"FOREIGN KEY "
                 "constraint failed\"},"
                 "{\"columns\":[\"id\"],\"types\":[\"integer\"],\"values\":[[7]]}]\n"
@@ -604,8 +605,8 @@ static void test_a_disallowed_pragma_refuses_the_whole_request(void **state) {
         entry(b, "SELECT 1; /* x */ pragma main . \"query_only\" = 1");
         entry(b, "CREATE TABLE t(v)");
         assert_answers(b,
-                "{\"results\":[],\"error\":\"disallowed pragma\"\n"
-                "{\"results\":[],\"error\":\"disallowed pragma\"\n"
+                "{\"results\":[{\"error\":\"disallowed pragma\"}],\"error\":\"disallowed pragma\"\n"
+                "{\"results\":[{\"error\":\"disallowed pragma\"}],\"error\":\"disallowed pragma\"\n"
                 "{\"results\":[{}]\n");
         static const char *const disallowed[] = {
                 "PRAGMA journal_mode=WAL",
@@ -654,7 +655,8 @@ static void test_a_skipped_write_is_not_done(void **state) {
                 assert_string_equal(
                         got,
                         "{\"results\":[{}]\n"
-                        "{\"results\":[],\"error\":\"not done: the operator has skipped this write (-skip-entry)\"\n"
+                        "{\"results\":[{\"error\":\"not done: the operator has skipped this write (-skip-entry)\"}],"
+                        "\"error\":\"not done: the operator has skipped this write (-skip-entry)\"\n"
                         "{\"results\":[{\"last_insert_id\":1,\"rows_affected\":1}]\n");
                 free(got);
                 hash[batch] = applier_state(b->applier)->outcome_hash;

@@ -109,7 +109,8 @@ static void expect(rq_buf *expected, outcome o, unsigned row) {
         };
         seen[o]++;
         if (errors[o] != NULL)
-                assert_true(rq_buf_printf(expected, "{\"results\":[],\"error\":\"%s\"\n", errors[o]) >= 0);
+                assert_true(rq_buf_printf(expected, "{\"results\":[{\"error\":\"%s\"}],\"error\":\"%s\"\n", errors[o],
+                                          errors[o]) >= 0);
         else if (o == FENCES)
                 assert_true(rq_buf_append_text(expected, "{\"results\":[]\n") >= 0);
         else

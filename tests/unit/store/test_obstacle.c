@@ -5,6 +5,8 @@
 
 #include "execute/obstacle.h"
 
+#define NOT_DONE(why) "{\"results\":[{\"error\":\"not done: " why "\"}],\"error\":\"not done: " why "\"\n"
+
 /* --- what a start finds ------------------------------------------------------------- */
 
 typedef struct run {
@@ -196,8 +198,8 @@ static void test_the_store_stops_before_it_and_goes_on_without_it(void **state) 
         entry(b, "INSERT INTO t VALUES(2)");
         entry(b, "INSERT INTO t VALUES(3)");
         request(b, "SELECT group_concat(v) AS v FROM t");
-        assert_answers(b, "{\"results\":[],\"error\":\"not done: this write ends the database service on every node, "
-                          "and was left out on all of them\"\n"
+        assert_answers(b, NOT_DONE("this write ends the database service on every node, "
+                                   "and was left out on all of them")
                           "{\"results\":[{\"last_insert_id\":2,\"rows_affected\":1}]\n"
                           "{\"results\":[{\"columns\":[\"v\"],\"types\":[\"text\"],\"values\":[[\"1,3\"]]}]\n");
         bench_free(b);
@@ -273,9 +275,7 @@ static void test_what_needs_more_disk_than_there_is(void **state) {
         assert_int_equal(applier_run(b->applier, records, NULL, NULL, &b->out, &applied, &bytes), RQ_EBUSY);
         assert_int_equal(applier_leave_out(b->applier, 2, true), RQ_OK);
         entry(b, "INSERT INTO t VALUES(1)");
-        assert_answers(b, "{\"results\":[],\"error\":\"not done: no node has enough free disk for "
-                          "this write, and "
-                          "it was left out on all of them\"\n"
+        assert_answers(b, NOT_DONE("no node has enough free disk for this write, and it was left out on all of them")
                           "{\"results\":[{\"last_insert_id\":1,\"rows_affected\":1}]\n");
         bench_close(b); /* the next obstacle is of another kind */
         bench_open(b);

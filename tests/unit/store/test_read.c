@@ -171,8 +171,10 @@ static void test_the_journal_mode_can_be_asked(void **state) {
                 assert_reads(r, wal, .sql = { "PRAGMA journal_mode" });
                 assert_reads(r, wal, .sql = { "PRAGMA main.journal_mode" }, .request_mode = true);
         }
-        assert_reads(r, "{\"results\":[],\"error\":\"disallowed pragma\"", .sql = { "PRAGMA journal_mode = DELETE" });
-        assert_reads(r, "{\"results\":[],\"error\":\"disallowed pragma\"", .sql = { "PRAGMA journal_mode(DELETE)" });
+        assert_reads(r, "{\"results\":[{\"error\":\"disallowed pragma\"}],\"error\":\"disallowed pragma\"",
+                     .sql = { "PRAGMA journal_mode = DELETE" });
+        assert_reads(r, "{\"results\":[{\"error\":\"disallowed pragma\"}],\"error\":\"disallowed pragma\"",
+                     .sql = { "PRAGMA journal_mode(DELETE)" });
         (void) db_reader_free(r);
 }
 
@@ -306,7 +308,7 @@ static void test_a_request_that_writes_needs_the_log_and_runs_nothing(void **sta
 
 static void test_a_disallowed_pragma_refuses_the_whole_request(void **state) {
         db_reader *r = reader_of(*state);
-        const char *refused = "{\"results\":[],\"error\":\"disallowed pragma\"";
+        const char *refused = "{\"results\":[{\"error\":\"disallowed pragma\"}],\"error\":\"disallowed pragma\"";
         assert_reads(r, refused, .sql = { "SELECT 1", "PRAGMA journal_mode=DELETE" });
         assert_reads(r, refused, .sql = { "PRAGMA query_only=ON" }, .request_mode = true);
         (void) db_reader_free(r);

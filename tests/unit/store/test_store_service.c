@@ -469,7 +469,7 @@ static void test_refusals(void **state) {
         node *n = *state;
         (void) node_wait(n, node_write(n, "CREATE TABLE t (v)"));
         node_assert_text(n, node_query(n, "PRAGMA journal_mode=DELETE"),
-                         "{\"results\":[],\"error\":\"disallowed pragma\"");
+                         "{\"results\":[{\"error\":\"disallowed pragma\"}],\"error\":\"disallowed pragma\"");
         node_assert_text(n, node_query(n, "DELETE FROM t"),
                          "{\"results\":[{\"error\":\"attempt to change database via query operation\"}]");
         node_assert_refused(n, node_query(n, "DELETE FROM t", .request_mode = true),

@@ -62,10 +62,10 @@ static void test_what_is_left_open_is_rolled_back(void **state) {
         assert_answers(b,
                 "{\"results\":[{}]\n"
                 "{\"results\":[{}," INSERTED(1) ",{\"error\":\"UNIQUE constraint failed: t.v\"}," INSERTED(2) ",{}]\n"
-                "{\"results\":[{}," INSERTED(3) "]," LEFT_OPEN "\n"
+                "{\"results\":[{}," INSERTED(3) ",{" LEFT_OPEN "}]," LEFT_OPEN "\n"
                 "{\"results\":[" INSERTED(3) "]\n"
                 "{\"results\":[{\"error\":\"no such table: nope\"}]," LEFT_OPEN "\n"
-                "{\"results\":[" INSERTED(4) "]," LEFT_OPEN "\n"
+                "{\"results\":[" INSERTED(4) ",{" LEFT_OPEN "}]," LEFT_OPEN "\n"
                 "{\"results\":[{\"error\":\"cannot commit - no transaction is active\"}," INSERTED(4) "]\n");
         assert_values(b, VALUES("\"1,2,4,7\""));
 }
