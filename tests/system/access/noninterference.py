@@ -80,6 +80,8 @@ class World:
         node.wait_ready(60)
         root = harness.Caller(node, harness.basic(harness.ADMIN, harness.ADMIN_PASSWORD))
         root.json("PUT", "/access")
+        if database == "default":       # With a table it is in use, so requests need not name it.
+            root.sql("CREATE TABLE in_use(v)")
         for made in ("shop", "other"):
             root.json("PUT", "/databases/" + made)
         self.hidden, self.proxy = hidden, rqproxy.started(c, [node])

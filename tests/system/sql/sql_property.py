@@ -151,7 +151,7 @@ class Run:
         self.statements = self.errors = 0
 
     def ask(self, statements, whole=False):
-        target = "/db/request?blob_array" + ("&transaction" if whole else "")
+        target = "/db/request?blob_array" + ("&transaction" if whole else "&transaction=false")
         response = self.client.request("POST", target, json.dumps(statements), {"Content-Type": "application/json"})
         if response.status != 200:
             raise NodeError("%s %r" % (response.status, response.body[:500]))
