@@ -250,7 +250,8 @@ static const char *find_fault(csv_reader *r, char why[static WHY_BYTES]) {
                                               "writes a quote inside a value as \\\""
                                             : "text follows a closing quote: write a quote inside a value as \"\"";
         if (l->count != count) {
-                (void) snprintf(why, WHY_BYTES, "%u values, where there are %u columns", l->count, count);
+                (void) snprintf(why, WHY_BYTES, "%u value%s, where there are %u columns", l->count,
+                                l->count == 1 ? "" : "s", count);
                 return why;
         }
         for (uint32_t i = 0; i < count; i++) {

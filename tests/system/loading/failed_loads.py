@@ -25,7 +25,7 @@ def audit_log_has_outcome_table_and_client(c):
     c.check(node.log().count("/db/load: ") == node.log().count("/db/load: status 400") == 1, "the failure is logged, once")
     with socket.create_connection((node.host, node.http_port), HANG) as client:
         port = client.getsockname()[1]
-        client.sendall(b"POST /db/load HTTP/1.1\r\nHost: rq\r\nContent-Length: 99\r\nExpect: 100-continue\r\n\r\n")
+        client.sendall(b"POST /databases/shop/db/load HTTP/1.1\r\nHost: rq\r\nContent-Length: 99\r\nExpect: 100-continue\r\n\r\n")
         client.recv(100)
         client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     c.need(node.log_says("disconnected before"), "a reset is logged")

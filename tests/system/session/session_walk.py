@@ -162,6 +162,7 @@ def by_sqlite(db, sql):
 def walk(c, node, kind, seed, length, verbose):
     """Returns whether all was equal."""
     db = sqlite3.connect(":memory:", isolation_level=None)
+    db.execute("PRAGMA foreign_keys=ON")    # as in a new database of a node
     with closing(kind(node)) as session:
         for sql in ("DROP VIEW IF EXISTS numbers", *("DROP TABLE IF EXISTS " + t for t in ("seen", "late", "c", "p", "extra")), *SCHEMA):
             session.run(sql)

@@ -145,7 +145,7 @@ static void test_titles(void **state) {
               "6('21.12.26','Gebucht','Ann','-12,5') Tag:t,Status:t,Wer:t,Betrag:t");
         /* A table with notes below it is no title of them. */
         gives("id;name\n1;Ann\n2;Bob\n\nNote: a, b, c\nand, so, on\n",
-              "2('1','Ann') 3('2','Bob') 5!1 values, where there are 2 columns 6!1 values, where there are 2 columns "
+              "2('1','Ann') 3('2','Bob') 5!1 value, where there are 2 columns 6!1 value, where there are 2 columns "
               "id:i,name:t");
 }
 

@@ -12,7 +12,7 @@ static void test_csv(void **state) {
         gives("Sales of 2024,,\n,,\nday,sum,\n2024-01-02,1.5,\n,,\n2024-01-03,2,\n",
               "4('2024-01-02','1.5') 6('2024-01-03','2') day:t,sum:r");
         gives("a,b\n1,2,3\n1\n\"x\"y,2\n1,2,,\n",
-              "2!3 values, where there are 2 columns 3!1 values, where there are 2 columns "
+              "2!3 values, where there are 2 columns 3!1 value, where there are 2 columns "
               "4!text follows a closing quote: write a quote inside a value as \"\" 5('1','2') a:i,b:i");
         gives("a,b\n1,\"2\n3", "line 2: a quote opens a value, and none closes it");
         gives("id, name, x\n1, \"a, b\", 2.5\n  \n", "2('1','a, b','2.5') id:i,name:t,x:r");
@@ -100,9 +100,9 @@ static void test_one_column(void **state) {
         gives("\"name\"\n\"ann\"\n", "2('ann') unsure name:t");
         /* A title, and a table that lacks values. */
         gives("Report\nof today\n\nid,name\n1,a\n", "5('1','a') id:i,name:t");
-        gives("Report\nid,name\n1,a\n1 row\n", "3('1','a') 4!1 values, where there are 2 columns id:i,name:t");
+        gives("Report\nid,name\n1,a\n1 row\n", "3('1','a') 4!1 value, where there are 2 columns id:i,name:t");
         gives("id,name\n1\n2\n",
-              "2!1 values, where there are 2 columns 3!1 values, where there are 2 columns id:t,name:t");
+              "2!1 value, where there are 2 columns 3!1 value, where there are 2 columns id:t,name:t");
 }
 
 /* First lines, as spreadsheets, pandas and people write them. */
