@@ -146,7 +146,10 @@ int main(int argc, char **argv) {
         (void) sqlite3_rollback_hook(db, on_rollback, NULL);
         (void) sqlite3_update_hook(db, on_row, &had_largest);
         while (getdelim(&text, &capacity, '\0', stdin) > 0) {
-                run(db, text);
+                if (text[0] == '.') /* ".1" and ".0" switch foreign keys, also within a transaction */
+                        (void) sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FKEY, text[1] == '1', NULL);
+                else
+                        run(db, text);
                 (void) printf("C %lld %lld %d\n.\n", (long long) sqlite3_changes64(db),
                               (long long) sqlite3_last_insert_rowid(db), !sqlite3_get_autocommit(db));
                 (void) fflush(stdout);

@@ -16,6 +16,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, ".."))
 from rqnode import HttpFailure, Node, NodeError, Tally, exit_on_sigterm
+from sql import dropped_parents
 from sql.sql_random import Script, Table
 
 ROOT = os.path.join(HERE, "../../..")
@@ -23,7 +24,8 @@ REQUESTS = 60           # of one seed
 ROWID_MAX = 2 ** 63 - 1     # behind it SQLite gives new rows ids at random, up to half of it
 SCHEMA = "SELECT type, name, tbl_name, sql FROM sqlite_schema WHERE name NOT LIKE 'sqlite_stat%' ORDER BY type, name"
 WRITES = ("INSERT", "REPLACE", "UPDATE", "DELETE", "ALTER")
-UNFORESEEN = ("cannot store ", "datatype mismatch", "FOREIGN KEY constraint failed", "error in ")
+ORPHANS = "FOREIGN KEY constraint failed"
+UNFORESEEN = ("cannot store ", "datatype mismatch", ORPHANS, "error in ")
 
 
 class RandomIds(Exception):
@@ -52,12 +54,16 @@ def value_of(text):
         return int(rest)
     if kind == "r":
         return float.fromhex(rest)
-    return bytes.fromhex(rest) if kind == "b" else bytes.fromhex(rest).decode("utf-8", "replace")
+    try:
+        return bytes.fromhex(rest) if kind == "b" else bytes.fromhex(rest).decode()
+    except UnicodeDecodeError:
+        return bytes.fromhex(rest)
 
 
 class Plain:
     def __init__(self, program, *options):
         self.foreign_keys = "ON" if "fk" in options else "OFF"
+        self.dropped = []
         self.process = subprocess.Popen([program, *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def run(self, sql):
@@ -93,17 +99,45 @@ class Plain:
             self.run("RELEASE statement")
         return answer
 
+    def rows(self, sql):
+        answer = self.run(sql)
+        return None if answer.error else answer.rows
+
+    def step(self, sql, in_transaction):
+        """DROP TABLE runs no foreign key action, and its commit checks the children."""
+        notes = self.dropped if in_transaction else []
+        if sql.startswith(("COMMIT", "END")) and dropped_parents.refuses(self.rows, notes):
+            return self.refused()
+        checks = sql.startswith(("DROP TABLE", "ALTER TABLE")) and self.rows("PRAGMA foreign_keys") == [[1]]
+        after = dropped_parents.notes_for(self.rows, notes, sql) if checks else notes
+        if checks and sql.startswith("DROP"):
+            self.run("SAVEPOINT dropping")
+            self.run(".0")
+            answer = self.run(sql)
+            self.run(".1")
+            if not in_transaction and dropped_parents.refuses(self.rows, after):
+                return self.refused()
+            answer.open = self.run("RELEASE dropping").open
+        else:
+            answer = self.run_in_transaction(sql) if in_transaction and sql.startswith(WRITES) else self.run(sql)
+        self.dropped = notes if answer.error else after
+        return answer
+
+    def refused(self):
+        answer = self.run("ROLLBACK")
+        answer.error = ORPHANS
+        return answer
+
     def request(self, statements, whole):
         """As a node does it: without `whole` each stands for itself, and what is left open is rolled back."""
-        answers = []
+        answers, self.dropped = [], []
         if whole:
             self.run("BEGIN")
         for sql in statements:
-            in_transaction = answers and answers[-1].open
-            answers.append(self.run_in_transaction(sql) if in_transaction and sql.startswith(WRITES) else self.run(sql))
+            answers.append(self.step(sql, answers[-1].open if answers else whole))
             if whole and answers[-1].error:
                 break
-        if whole and not answers[-1].error and self.run("COMMIT").open or whole and answers[-1].error or answers[-1].open and not whole:
+        if whole and not answers[-1].error and self.step("COMMIT", True).open or whole and answers[-1].error or answers[-1].open and not whole:
             self.run("ROLLBACK")
         # Plans rest on statistics as they were when the schema was read. A node's readers read it anew: so does this.
         self.run("PRAGMA writable_schema = RESET; PRAGMA foreign_keys = %s" % self.foreign_keys)     # which holds for a request
@@ -118,16 +152,17 @@ class Plain:
 def same_value(mine, theirs):
     """Is `theirs` how the node shows the value in JSON (docs/http-api.md)? What is exactly there, content() asks."""
     if isinstance(mine, float):
-        return theirs is None if mine in (float("inf"), float("-inf")) else isinstance(theirs, (int, float)) and float(theirs) == mine
+        return theirs == json.dumps(mine) if mine in (float("inf"), float("-inf")) else isinstance(theirs, (int, float)) and float(theirs) == mine
     if isinstance(mine, bytes):
-        return theirs == (list(mine) if isinstance(theirs, list) else mine.decode("utf-8", "replace"))
+        return mine == (bytes(theirs) if isinstance(theirs, list) else isinstance(theirs, str) and theirs.encode())
     return type(mine) is type(theirs) and mine == theirs
 
 
 def difference(mine, theirs):
     """None, or in a word what differs."""
     if mine.error is not None or "error" in theirs:
-        return None if mine.error is not None and mine.error == theirs.get("error") else "error"
+        said = theirs.get("error", "")
+        return None if mine.error == (said.partition(": ")[0] if mine.error == ORPHANS else said) else "error"
     if mine.columns is None:
         return None if theirs.get("rows_affected", 0) in (0, mine.changes) else "rows_affected"
     if not mine.rows and "columns" not in theirs:

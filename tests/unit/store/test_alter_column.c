@@ -131,7 +131,7 @@ static void test_values_are_kept(void **state) {
         expect_in_response(b, "[[\"pending\"]]", "ALTER TABLE t ADD COLUMN s DEFAULT pending",
                            "CREATE TRIGGER never AFTER UPDATE ON t BEGIN SELECT raise(ABORT, 'fired'); END",
                            "ALTER TABLE t ALTER COLUMN s TO s DEFAULT CURRENT_TIME", "SELECT s FROM t");
-        const auto level = b->feature_level;
+        const uint32_t level = b->feature_level;
         b->feature_level = SQL_RULES_0_7; /* later rules refuse such a default */
         expect_in_response(b, "results", "ALTER TABLE t ADD COLUMN big REAL DEFAULT 9007199254740993");
         b->feature_level = level;
