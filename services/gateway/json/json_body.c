@@ -402,8 +402,9 @@ static int on_number(void *arg, const char *text, size_t size) {
                                 memchr(text, 'e', size) == NULL && memchr(text, 'E', size) == NULL;
         if (is_integer && !is_real_in_full(text, size, v.real)) {
                 char problem[JSON_BODY_PROBLEM_BYTES];
-                (void) snprintf(problem, sizeof problem, "the integer %.*s has more than 64 bits: send it as a string, "
-                                "or add .0 to round it to a REAL", (int) (size > 40 ? 40 : size), text);
+                (void) snprintf(problem, sizeof problem, "the integer %.*s has more than 64 bits: send it as a string "
+                                "into a TEXT column, or add .0 to round it to a REAL",
+                                (int) (size > 40 ? 40 : size), text);
                 return wrong(b, problem);
         }
         return put_value(b, &v);

@@ -246,7 +246,6 @@ static void backups_name_format_and_tables(void **state) {
                 { "/db/backup?vacuum", 2, "" },
                 { "/db/backup?fmt=sql", 3, "" },
                 { "/db/backup?fmt=sql&tables=a,%20b%20,,c%2Cd", 3, "a,b,c,d," },
-                { "/db/backup?fmt=sql&tables=", 3, "" },
         };
         (void) state;
         for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -258,6 +257,7 @@ static void backups_name_format_and_tables(void **state) {
                 assert_string_equal(f.last_tables, rows[i].tables);
         }
         expect_part(h, "GET", "/db/backup?fmt=bogus", NULL, 400, "fmt");
+        expect_part(h, "GET", "/db/backup?fmt=sql&tables=", NULL, 400, "tables");
         expect_answer(h, "GET", "/db/query?q=SELECT", NULL, 200, SELECTED);
         assert_int_equal(fake_now().last_backup, -1);
 }

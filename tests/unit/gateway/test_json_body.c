@@ -125,9 +125,9 @@ static const body_case cases[] = {
         RAW("[[\"S\",-9223372036854776000,100000000000000000000,99999999999999999999.0]]",
             "S(r-9.22337203685478e+18 r1e+20 r1e+20)"),
         RAW("[[\"S\",9223372036854775808]]", "!the integer 9223372036854775808 has more than 64 bits: send it as a "
-            "string, or add .0 to round it to a REAL"),
+            "string into a TEXT column, or add .0 to round it to a REAL"),
         RAW("[[\"S\",{\"a\":-99999999999999999999}]]", "!the integer -99999999999999999999 has more than 64 bits: send "
-            "it as a string, or add .0 to round it to a REAL"),
+            "it as a string into a TEXT column, or add .0 to round it to a REAL"),
         RAW("[[\"S\",1.0,1e3,-0.0,1e-400,2.5]]", "S(r1 r1000 r-0 r0 r2.5)"),
         RAW("[[\"S\",true,false,null]]", "S(i1 i0 n)"),
         RAW("[[\"S\",\"x'4142'\",\"X'fF'\",\" x'41' \\n\",\"x''\"]]", "S(b4142 bff b41 b)"),

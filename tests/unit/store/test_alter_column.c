@@ -131,14 +131,19 @@ static void test_values_are_kept(void **state) {
         expect_in_response(b, "[[\"pending\"]]", "ALTER TABLE t ADD COLUMN s DEFAULT pending",
                            "CREATE TRIGGER never AFTER UPDATE ON t BEGIN SELECT raise(ABORT, 'fired'); END",
                            "ALTER TABLE t ALTER COLUMN s TO s DEFAULT CURRENT_TIME", "SELECT s FROM t");
-        const uint32_t level = b->feature_level;
-        b->feature_level = SQL_RULES_0_7; /* later rules refuse such a default */
-        expect_in_response(b, "results", "ALTER TABLE t ADD COLUMN big REAL DEFAULT 9007199254740993");
-        b->feature_level = level;
-        expect_in_response(b, "[[1]]", "CREATE INDEX i ON t(big)", "ALTER TABLE t ALTER COLUMN s TO s DEFAULT 1",
-                           "SELECT count(*) FROM t INDEXED BY i WHERE big = 9007199254740992.0");
         expect_in_response(b, "\"error\":\"ALTER COLUMN can't change a generated column",
                            "ALTER TABLE t ADD COLUMN g AS (id + 1)", "ALTER TABLE t ALTER COLUMN g TO g AS (id + 2)");
+}
+
+/* Only a database of 0.7 has such a default. */
+static void test_a_rounded_default_stays_in_its_index(void **state) {
+        bench *b = *state;
+        b->feature_level = SQL_RULES_0_7;
+        expect_in_response(b, "results", "CREATE TABLE t(s DEFAULT 0); INSERT INTO t VALUES(1)",
+                           "ALTER TABLE t ADD COLUMN big REAL DEFAULT 9007199254740993");
+        b->feature_level = 0;
+        expect_in_response(b, "[[1]]", "CREATE INDEX i ON t(big)", "ALTER TABLE t ALTER COLUMN s TO s DEFAULT 1",
+                           "SELECT count(*) FROM t INDEXED BY i WHERE big = 9007199254740992.0");
 }
 
 static void test_old_entries_keep_their_outcomes(void **state) {
@@ -214,6 +219,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_what_is_refused, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_rollback_takes_it_back, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_values_are_kept, setup, teardown),
+                cmocka_unit_test_setup_teardown(test_a_rounded_default_stays_in_its_index, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_old_entries_keep_their_outcomes, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_a_violated_check_can_be_removed, setup, teardown),
                 cmocka_unit_test_setup_teardown(test_children_keep_their_parents, setup_with_keys, teardown),
