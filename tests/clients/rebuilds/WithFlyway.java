@@ -1,4 +1,5 @@
 import org.flywaydb.core.Flyway;
+import rq.jdbc.RqDataSource;
 
 /** Makes book.title NOT NULL with Flyway. */
 public final class WithFlyway {
@@ -6,8 +7,9 @@ public final class WithFlyway {
     }
 
     public static void main(String[] arguments) {
-        String url = "jdbc:rq:" + System.getenv("DATABASE_URL") + "/";
-        Flyway.configure().dataSource(url, "", System.getenv("DATABASE_TOKEN"))
-                .locations("filesystem:flyway").baselineOnMigrate(true).load().migrate();
+        var database = new RqDataSource();
+        database.setUrl("jdbc:rq:" + System.getenv("DATABASE_URL") + "/");
+        database.setPassword(System.getenv("DATABASE_TOKEN"));
+        Flyway.configure().dataSource(database).locations("filesystem:flyway").baselineOnMigrate(true).load().migrate();
     }
 }

@@ -4,7 +4,7 @@ import liquibase.Liquibase;
 import liquibase.database.jvm.JdbcConnection;
 import liquibase.resource.ClassLoaderResourceAccessor;
 
-/** Makes book.title NOT NULL with Liquibase. */
+/** Drops book.title with Liquibase, which renames the table first and then rebuilds it. */
 public final class WithLiquibase {
     private WithLiquibase() {
     }

@@ -3,4 +3,4 @@ databaseChangeLog:
       id: title
       author: rq
       changes:
-        - addNotNullConstraint: {tableName: book, columnName: title, columnDataType: TEXT}
+        - dropColumn: {tableName: book, columnName: title}

@@ -27,7 +27,7 @@ def folder_of(c, name):
 
 
 def rebuild(c, folder, command, *, refusal="", has_children=True, prepare=lambda url: None):
-    """The command makes book.title NOT NULL, in the database at $DATABASE_URL."""
+    """The command makes book.title NOT NULL in the database at $DATABASE_URL, or is refused and leaves the column as it is."""
     node = c.node("a")
     node.wait_ready()
     execute(node, *SCHEMA, *(CHILDREN if has_children else ()))

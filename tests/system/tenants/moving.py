@@ -244,7 +244,7 @@ def misuse_is_refused(c):
                               (("backup", "--with-access", "--database", "default", "x"), 2, "named database"),
                               (("backup", "--with-access", "--database", "shop", "--as-of", "-1m", "x"), 2, "--as-of"),
                               (("backup", "--with-access", "--database", "missing", "x"), 1, "no such database"),
-                              (("load", "--all", "--access", "replace", file), 1, "load --with-access"), (("load", file), 1, "load --with-access"),
+                              (("load", "--all", "--access", "replace", file), 1, "load --with-access"), (("--database", "empty", "load", file), 1, "load --with-access"),
                               (("load", "--with-access", whole), 1, "load --all"), (("load", "--with-access", plain), 1, "not an archive of one")):
         rqctl(c, admin, *words, code=code, says=[says])
     for words in (("backup", "--with-access", "--database", "shop", "x"), ("load", "--with-access", file)):
