@@ -335,6 +335,7 @@ paths:
         - {$ref: '#/components/parameters/write'}
         - {$ref: '#/components/parameters/concurrent'}
         - {$ref: '#/components/parameters/exclusive'}
+        - {$ref: '#/components/parameters/atomic'}
         - {$ref: '#/components/parameters/pretty'}
         - {$ref: '#/components/parameters/timings'}
         - {$ref: '#/components/parameters/associative'}
@@ -372,6 +373,7 @@ paths:
       tags: [Transactions and sessions]
       security: [{basic: [query]}, {token: [query]}]
       parameters:
+        - {$ref: '#/components/parameters/atomic'}
         - {$ref: '#/components/parameters/pretty'}
         - {$ref: '#/components/parameters/timings'}
         - {$ref: '#/components/parameters/associative'}
@@ -3553,6 +3555,12 @@ components:
       in: query
       description: 'A write request is [atomic](sql.md#statements-and-transactions) by default. `false` runs its statements independently. `true` makes it one transaction, whose results end at the first error'
       schema: {type: boolean}
+    atomic:
+      name: atomic
+      in: query
+      x-rq-extension: true
+      description: '`false` runs the statements independently, also inside a transaction. `/db/execute` and `/db/request` take it too, like `transaction=false`'
+      schema: {type: boolean}
     associative:
       name: associative
       in: query
@@ -3641,7 +3649,7 @@ components:
     queue:
       name: queue
       in: query
-      description: 'Responds as soon as the write is [queued](http-api.md#queued-writes)'
+      description: 'Responds as soon as the write is [queued](http-api.md#queued-writes), unless it has an `Idempotency-Key`'
       schema: {type: boolean}
     wait:
       name: wait
@@ -3802,7 +3810,7 @@ components:
       name: as_of
       in: query
       x-rq-extension: true
-      description: 'Uses a [past state](undo.md#querying-historical-data) of the database: a request''s log index, a relative time (`-10m`), or an RFC 3339 timestamp (UTC unless it has an offset). It also needs the permission `past`. If the node has only an earlier state, the response is 410. For a time, a query, backup or branch accepts a state that lacks less than a second of changes, and reports `incomplete`'
+      description: 'Uses a [past state](undo.md#querying-historical-data) of the database: a request''s log index, a relative time (`-10m`), or an RFC 3339 timestamp (UTC unless it has an offset). It also needs the permission `past`. A time more than a minute in the future gets 400. If the node has only an earlier state, the response is 410. For a time, a query, backup or branch accepts a state that lacks less than a second of changes, and reports `incomplete`'
       schema: {type: string, pattern: '^([0-9]{1,18}|-[0-9]{1,5}[smh]|20[0-9]{2}-0[1-9]-[0-2][1-8]T[01][0-9]:[0-5][0-9]:[0-5][0-9]Z)$'}
     branch:
       name: branch

@@ -42,7 +42,8 @@
         ROW(tx,                          "/db/tx",                 PREFIX, POST | DELETE,                    \
             MAY(QUERY),                  GRANT,                    JSON,   BODY_SQL,  NOTHING,               \
             STATEMENTS,                  PLAIN,                    PROXY(TX_BEGIN, DATA | NAMES_STATE),      \
-            RESULTS | Q(WRITE) | Q(CONCURRENT) | Q(EXCLUSIVE) | Q(SESSION) | Q(LEVEL) | Q(DB_TIMEOUT))       \
+            RESULTS | Q(WRITE) | Q(CONCURRENT) | Q(EXCLUSIVE) | Q(SESSION) | Q(LEVEL) | Q(DB_TIMEOUT) |      \
+                    Q(ATOMIC))                                                                               \
         ROW(session,                     "/session",               EXACT,  POST,                             \
             MAY(QUERY),                  GRANT,                    JSON,   BODY_NONE, NOTHING,               \
             DATABASE,                    PLAIN,                    PROXY(SESSION_NEW, 0))                    \

@@ -7,6 +7,8 @@
 
 /* RULE(first level, name) */
 #define SQL_RULES(RULE)                                                                                                \
+        RULE(3, values_span_statements)   /* the statements of a text share its values */                              \
+        RULE(8, binds_all_names)          /* also $1 and ?1, and names that differ only in their prefix */             \
         RULE(9, drops_keep_other_tables)  /* DROP TABLE runs no foreign key action, and must leave no orphan */        \
         RULE(9, requests_are_atomic)      /* a request that doesn't ask for independent statements */                  \
         RULE(9, defaults_are_exact)       /* ADD COLUMN refuses a default that a REAL column would round */            \

@@ -45,7 +45,7 @@ static rq_bytes fold_key(const char *key, uint8_t folded[static RQ_EDIT_WORD_BYT
         return rq_bytes_of(folded, size);
 }
 
-static bool is_swap(rq_bytes a, rq_bytes b) {
+bool rq_is_swap(rq_bytes a, rq_bytes b) {
         size_t i = 0;
         if (a.size != b.size)
                 return false;
@@ -59,7 +59,7 @@ bool rq_is_misspelled_key(const char *key, const char *known, size_t *ret_distan
         uint8_t key_bytes[RQ_EDIT_WORD_BYTES_MAX], known_bytes[RQ_EDIT_WORD_BYTES_MAX];
         const rq_bytes a = fold_key(key, key_bytes), b = fold_key(known, known_bytes);
         size_t distance = 1;
-        if (ispunct((uint8_t) key[0]) || !(is_swap(a, b) || (rq_is_mistyped(a, b, &distance) && distance <= 2)))
+        if (ispunct((uint8_t) key[0]) || !(rq_is_swap(a, b) || (rq_is_mistyped(a, b, &distance) && distance <= 2)))
                 return false;
         *ret_distance = distance;
         return true;

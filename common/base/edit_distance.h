@@ -18,6 +18,9 @@ size_t rq_edit_distance(rq_bytes a, rq_bytes b);
  * mistyped. *ret_distance is set if true. */
 bool rq_is_mistyped(rq_bytes word, rq_bytes meant, size_t *ret_distance);
 
+/* Whether two neighboring letters are swapped. Edit distance counts that twice, which is too much for a short word. */
+bool rq_is_swap(rq_bytes a, rq_bytes b);
+
 /* A stricter test for the keys of configuration files, where a match is an error: the two differ only in case, in "_"
  * and "-", and in at most two letters (one, or a swap, in a short key). A key that is commented out with a prefix, as
  * in "_vacuum", never matches. *ret_distance is set if true. */

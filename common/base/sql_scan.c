@@ -101,3 +101,11 @@ bool sql_scan_find_cr_comment(rq_bytes sql, size_t *ret_at) {
         }
         return false;
 }
+
+const char *sql_scan_find_hidden(rq_bytes sql) {
+        while (sql.size > 0 && sql.data[sql.size - 1] == '\0')
+                sql.size--;
+        if (sql.size > 0 && memchr(sql.data, '\0', sql.size) != NULL)
+                return "a NUL character hides the SQL after it. Remove it, or pass the text that has it as a parameter";
+        return sql_scan_find_cr_comment(sql, &(size_t) {0}) ? SQL_SCAN_CR_COMMENT_TEXT : NULL;
+}

@@ -79,6 +79,8 @@ static inline size_t sql_scan_skip_plain(rq_bytes sql, size_t at) {
 bool sql_scan_find_cr_comment(rq_bytes sql, size_t *ret_at);
 #define SQL_SCAN_CR_COMMENT_TEXT \
         "a -- comment hides the SQL after it, because its line ends in CR. Convert the line endings to LF or CRLF"
+/* Why SQLite would ignore a part of the SQL, such as the WHERE of a DELETE. NULL: it reads all of it. */
+const char *sql_scan_find_hidden(rq_bytes sql);
 
 /* Compares a word with a keyword, ignoring case. */
 static inline bool sql_word_is(rq_bytes word, const char *keyword) {

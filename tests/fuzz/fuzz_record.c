@@ -49,7 +49,7 @@ static void prepare_text(const Rq__Statement *text) {
                 rq_assert(rest.size < before);
                 if (st.stmt == NULL)
                         continue;
-                rq_assert(parameters_bind(st.stmt, &cursor, RECORD_FEATURE_LEVEL, problem) == RQ_OK);
+                rq_assert(parameters_bind(st.stmt, &cursor, sql_rules_at(RECORD_FEATURE_LEVEL), problem) == RQ_OK);
                 rq_assert(cursor.at <= cursor.count && strnlen(problem, sizeof problem) < sizeof problem);
                 bool failed = problem[0] != '\0';
                 statements_release(cache, &st);

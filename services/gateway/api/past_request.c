@@ -8,14 +8,20 @@
 
 /* Writes that arrive together are stored as one state. So on a busy database, hardly any time has an exact state. */
 enum { TIME_TOLERANCE_US = 1000 * 1000 };
+enum { CLIENT_SKEW_US = 60 * 1000 * 1000 }; /* by which a client's "now" may be ahead */
 
-static const char *read_as_of(const endpoint *e, uint64_t now_us, params *p) {
+static const char *read_as_of(const gateway *gw, const endpoint *e, params *p) {
+        const uint64_t now_us = gateway_date_us(gw);
         moment m;
         if (!endpoint_takes(e, PARAM_AS_OF) || p->has_branch)
                 return "as_of applies only to /db/query, /db/backup and a new branch: past states are read-only";
         if (!moment_read(p->as_of, now_us, &m))
-                return "as_of must be the index of a request, a relative time such as -10m, or a time with a zone, "
+                return "as_of must be the index of a request, a relative time such as -10m, or a date and time, "
                        "such as 2026-12-20T16:05:00Z or 2026-12-20T17:05:00+01:00";
+        const bool is_future = m.clock_us > now_us + CLIENT_SKEW_US && m.clock_us > gateway_log_clock_us(gw);
+        if (is_future && !params_is_off(p, PARAM_COMPLETE))
+                return "as_of is in the future. A time without a zone is UTC: add your offset, as in "
+                       "2026-12-20T17:05:00+01:00, or use a relative time such as -10m";
         p->as_of_index = m.index;
         p->as_of_us = m.index > 0 || m.clock_us > 0 ? m.clock_us : 1;
         if (!params_has(p, PARAM_COMPLETE)) {
@@ -64,7 +70,7 @@ const char *past_request_read(const gateway *gw, const endpoint *e, const http_r
                 problem = "invalid branch ID: use the ID that POST /db/branches returned";
         if (problem == NULL && (p->named.size > 0 || (p->has_session && (in_path || !p->has_branch))))
                 problem = "as_of and branch cannot be used in a session: omit the session";
-        return problem != NULL ? problem : p->has_as_of ? read_as_of(e, gateway_date_us(gw), p) : NULL;
+        return problem != NULL ? problem : p->has_as_of ? read_as_of(gw, e, p) : NULL;
 }
 
 /* Nothing that is written to a branch gets into the database, so `branch` stands for `query` and `execute` there. */

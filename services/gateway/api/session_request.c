@@ -18,12 +18,15 @@
 #include "session/named.h"
 #include "state/gateway.h"
 
+#define NOT_RUN_TEXT "not run, because an earlier statement of the request failed"
+
 typedef struct session_request {
         session_work work;       /* the first member */
         named_lock lock;
         hrana_stream stream;     /* a session without a URL. With a transaction, its text is a baton */
         hrana_claim claim;
         bool may_write, pretty;
+        bool has_failed;         /* a statement of an atomic request has, so only a ROLLBACK may follow */
         bool is_failed_over;     /* a proxy has sent the token of a transaction that this node does not hold */
         rq_bytes run;            /* its statements, */
         size_t at, next;         /* and those at hand */
@@ -80,9 +83,10 @@ static void start_step(session_request *r, const step_plan *step) {
                 refuse_all(r, 400, client->key.attempt != 0 ? ERROR_UNSUPPORTED : ERROR_INVALID_REQUEST,
                            "an Idempotency-Key is for a whole write: send BEGIN, the statements and COMMIT in one "
                            "request");
-        } else if (r->work.has_failed && !step->open) {
+        } else if (r->has_failed && !(step->open && step->is_rollback)) {
                 if (step->sql.size > 0)
-                        session_refuse(&r->work, SESSION_NOT_RUN_TEXT, ERROR_ROLLED_BACK);
+                        session_refuse(&r->work, step->open ? NOT_RUN_TEXT ". The transaction is still open"
+                                                            : NOT_RUN_TEXT, ERROR_ROLLED_BACK);
                 r->at = r->next;
         } else if (step->only_rollback && !step->is_rollback) {
                 session_refuse(&r->work, "not done: the answers before it are larger than 64 MiB together",
@@ -183,7 +187,7 @@ static void on_result(session_work *work, const session_result *result) {
         }
         const bool has_failed = result->refusal != NULL ||
                                 (result->call != NULL && result->call->fields.error != ERROR_NONE);
-        work->has_failed |= has_failed && work->client->params.atomic;
+        r->has_failed |= has_failed && work->client->params.atomic;
         r->at = r->next;
         work->no_memory |= e < 0;
 }

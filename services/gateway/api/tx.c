@@ -202,6 +202,7 @@ static void complete(exchange *ex) {
         if (ending_is_unconfirmed(ex) && !ending_confirm(ex, !has_statements(request), &request->id))
                 return;
         tally_statements(ex, body.statement_count);
+        ex->params.atomic = !params_is_off(&ex->params, PARAM_ATOMIC);
         const bool writes = sql_begins_to_write(mode_of(&ex->params)) ||
                             (body.statement_count > 0 && !body.all_may_be_read);
         const bool is_foreign = session_id_is_foreign(ex->gw, &request->id);

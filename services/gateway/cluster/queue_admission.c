@@ -92,6 +92,11 @@ bool queue_has_trial(const queue_state *q) {
 
 /* --- admission ---------------------------------------------------------------------------------------------------- */
 
+/* Only the log knows whether a key was used for another write. Attempt 1 promises a new key. */
+static bool may_reuse_key(const exchange *ex) {
+        return http_conn_request(ex->conn)->idempotency_key.size > 0 && ex->key.attempt != 1;
+}
+
 static rq_err admit(queue_state *q, exchange *ex) {
         gateway *gw = ex->gw;
         const rq_bytes key = http_conn_request(ex->conn)->idempotency_key;
@@ -124,7 +129,8 @@ static rq_err admit(queue_state *q, exchange *ex) {
                                     params_scope(&ex->params), rq_clock_mono_us(), &w);
         if (r < 0)
                 return r;
-        if (ex->op->passed_trial) /* the next trial waits for it */
+        /* The next trial waits for it, or a client that has not asked to wait. */
+        if (ex->op->passed_trial || (ex->params.wait && !params_has(&ex->params, PARAM_WAIT)))
                 write_queue_flush(&q->writes);
         w->key = RQ_TAKE(own_key, (rq_buf) {0});
         w->keep_s = w->key.size > 0 ? params_key_seconds(&ex->params) : 0;
@@ -193,6 +199,7 @@ void queue_accept(exchange *ex) {
         tally_write(ex);
         ex->facts.is_above_limit = ex->facts.is_above_limit && may_grow(rq_buf_bytes(&ex->op->request.statements));
         ex->params.transaction |= gw->config->queue_tx && ex->params.atomic;
+        ex->params.wait |= may_reuse_key(ex); /* otherwise it could be acknowledged, and then refused */
         queue_state *q = queue_find_or_add(gw, ex->params.database);
         gw->metrics.http.queued_executions++;
         gw->metrics.http.queued_executions_wait += ex->params.wait;

@@ -6,7 +6,9 @@
 #include "damage_advice.h"
 #include "share/quota.h"
 
-#define STALE "{\"results\":[],\"error\":\"stale read\",\"code\":"
+#define STALE       "\"error\":\"stale read\",\"code\":"
+#define STALE_PLAIN "{\"results\":[{" STALE "\"STALE_READ\"}]," STALE "\"STALE_READ\"}"
+#define STALE_TYPED "{\"results\":[]," STALE "\"SQLITE_ERROR\",\"extended_code\":\"STALE_READ\"}"
 
 enum { DETAIL_BYTES_MAX = 300 };
 
@@ -37,9 +39,7 @@ static wording refused(const failure *f) {
         case FAILED_NOT_LEADER:
                 return (wording) { 503, ERROR_NO_LEADER, 0, "leader not found", WITH_DETAIL };
         case FAILED_STALE:
-                return (wording) { 200, ERROR_STALE_READ, 0,
-                                   f->typed ? STALE "\"SQLITE_ERROR\",\"extended_code\":\"STALE_READ\"}"
-                                            : STALE "\"STALE_READ\"}", ALONE };
+                return (wording) { 200, ERROR_STALE_READ, 0, f->typed ? STALE_TYPED : STALE_PLAIN, ALONE };
         case FAILED_OVERLOADED:
                 return (wording) { 503, ERROR_OVERLOADED, 1,
                                    is_branch_limit(f->text) ? "nothing was done" : FAILURE_BUSY_TEXT, WITH_DETAIL };

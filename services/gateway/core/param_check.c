@@ -37,21 +37,10 @@ static suggestion suggestion_for(rq_bytes word) {
         return s;
 }
 
-/* Edit distance counts swapped neighbours as two mistakes, which is too many for a short word. */
-static bool has_swapped_letters(rq_bytes word, rq_bytes meant) {
-        size_t i = 0;
-        if (word.size != meant.size)
-                return false;
-        while (i < word.size && word.data[i] == meant.data[i])
-                i++;
-        return i + 1 < word.size && word.data[i] == meant.data[i + 1] && word.data[i + 1] == meant.data[i] &&
-               memcmp(word.data + i + 2, meant.data + i + 2, word.size - i - 2) == 0;
-}
-
 static void consider(suggestion *s, const char *known) {
         const rq_bytes word = rq_bytes_of(s->lower, s->size), meant = rq_bytes_text(known);
         size_t distance = 1;
-        const bool is_close = has_swapped_letters(word, meant) || rq_is_mistyped(word, meant, &distance);
+        const bool is_close = rq_is_swap(word, meant) || rq_is_mistyped(word, meant, &distance);
         if (is_close && distance < word.size && (s->best == NULL || distance < s->distance)) {
                 s->best = known;
                 s->distance = distance;

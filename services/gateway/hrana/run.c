@@ -6,6 +6,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/sql_scan.h"
 #include "cluster/idempotency.h"
 #include "feature_levels.h"
 #include "hrana/look_ahead.h"
@@ -159,9 +160,17 @@ static sql_move move_of(rq_bytes sql) {
         return has_word && move == SQL_STAYS ? SQL_STAYS : SQL_SAVEPOINT;
 }
 
+/* A long text is not scanned on the loop. */
+static bool may_hide_sql(rq_bytes sql) {
+        if (sql.size <= SCANNING_LOOP_BYTES_MAX)
+                return sql_scan_find_hidden(sql) != NULL;
+        return memchr(sql.data, '\0', sql.size) != NULL || memchr(sql.data, '\r', sql.size) != NULL;
+}
+
+/* A text that may be refused runs alone, too. */
 static sql_move move_at(const hrana_run *run, uint32_t i) {
         const rq_bytes sql = sql_at(run, i);
-        return sql.size > 0 ? move_of(sql) : SQL_SAVEPOINT;
+        return sql.size > 0 && !may_hide_sql(sql) ? move_of(sql) : SQL_SAVEPOINT;
 }
 
 /* Whether the condition would hold if the steps before i were done, and step i came to o. */

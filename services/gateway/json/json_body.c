@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/hex.h"
+#include "base/integer_text.h"
 #include "base/sql_scan.h"
 #include "base/utf8.h"
 #include "core/short_real.h"
@@ -173,20 +174,11 @@ static rq_err check_room(const json_body *b, size_t more) {
 /* Counts a statement or parameter. Each costs the store far more memory than its bytes. */
 static rq_err count_element(json_body *b) { return ++b->values > ELEMENTS_MAX ? RQ_ETOOBIG : RQ_OK; }
 
-/* Why SQLite would ignore a part of the SQL, such as the WHERE of a DELETE. NULL: it reads all of it. */
-static const char *find_hidden_sql(rq_bytes sql) {
-        while (sql.size > 0 && sql.data[sql.size - 1] == '\0')
-                sql.size--;
-        if (sql.size > 0 && memchr(sql.data, '\0', sql.size) != NULL)
-                return "a NUL character hides the SQL after it. Remove it, or pass the text that has it as a parameter";
-        return sql_scan_find_cr_comment(sql, &(size_t) {0}) ? SQL_SCAN_CR_COMMENT_TEXT : NULL;
-}
-
 static int put_sql(json_body *b, rq_bytes sql) {
         int stopped;
         if (!is_text(b, sql, &stopped))
                 return stopped;
-        const char *hidden = find_hidden_sql(sql);
+        const char *hidden = sql_scan_find_hidden(sql);
         if (hidden != NULL) {
                 char problem[JSON_BODY_PROBLEM_BYTES];
                 (void) snprintf(problem, sizeof problem, "statement %llu: %s",
@@ -351,24 +343,6 @@ static rq_err read_real(json_body *b, const char *text, size_t size, double *ret
         return RQ_OK;
 }
 
-/* Whether a number without a point or an exponent is how JavaScript, Go and our results write this REAL: its fewest
- * digits, and then zeros. Any other integer beyond 64 bits would not come back as it was sent. */
-static bool is_real_in_full(const char *text, size_t size, double real) {
-        enum { DIGITS_MAX = 21 }; /* a larger REAL has an exponent */
-        char digits[DIGITS_MAX + sizeof ".e+000"];
-        const size_t sign = text[0] == '-', length = size - sign;
-        if (length > DIGITS_MAX)
-                return false;
-        int decimals = 0;
-        do
-                (void) snprintf(digits, sizeof digits, "%.*e", decimals++, fabs(real));
-        while (strtod(digits, NULL) != fabs(real) && decimals < 17);
-        for (size_t i = 0; i < length; i++)
-                if (text[sign + i] != (i >= (size_t) decimals ? '0' : digits[i + (i > 0)]))
-                        return false;
-        return true;
-}
-
 static int put_byte(json_body *b, const char *text, size_t size) {
         int64_t v;
         if (!read_integer(text, size, &v) || v < 0 || v > 255)
@@ -396,11 +370,11 @@ static int on_number(void *arg, const char *text, size_t size) {
         if (isinf(v.real)) {
                 char problem[JSON_BODY_PROBLEM_BYTES];
                 (void) snprintf(problem, sizeof problem, "invalid number %.*s", (int) (size > 100 ? 100 : size), text);
+                (void) snprintf(b->result.reason, sizeof b->result.reason,
+                                "it is too large for a REAL. For infinity, write 9e999 in the SQL");
                 return wrong(b, problem);
         }
-        const bool is_integer = fabs(v.real) >= 0x1p63 && memchr(text, '.', size) == NULL &&
-                                memchr(text, 'e', size) == NULL && memchr(text, 'E', size) == NULL;
-        if (is_integer && !is_real_in_full(text, size, v.real)) {
+        if (fabs(v.real) >= 0x1p63 && integer_text_is_rounded(rq_bytes_of(text, size), false)) {
                 char problem[JSON_BODY_PROBLEM_BYTES];
                 (void) snprintf(problem, sizeof problem, "the integer %.*s has more than 64 bits: send it as a string "
                                 "into a TEXT column, or add .0 to round it to a REAL",
@@ -628,15 +602,17 @@ rq_err json_body_of_text(rq_bytes sql, rq_buf *out, json_body_result *ret_result
                 .all_may_be_read = sql_may_be_read(sql),
                 .refused_pragma = sql_is_refused_pragma(sql),
         };
-        return is_utf8(sql, ret_result->problem) ? statement_put(out, sql) : RQ_OK;
+        if (!is_utf8(sql, ret_result->problem))
+                return RQ_OK;
+        const char *hidden = sql_scan_find_hidden(sql);
+        if (hidden != NULL)
+                (void) snprintf(ret_result->problem, sizeof ret_result->problem, "%s", hidden);
+        return hidden != NULL ? RQ_OK : statement_put(out, sql);
 }
 
 void json_body_take_text(json_body *b, rq_bytes sql) {
         b->complete = true;
         b->err = json_body_of_text(sql, b->out, &b->result);
-        const char *hidden = find_hidden_sql(sql);
-        if (hidden != NULL)
-                (void) stop(b, hidden);
 }
 
 bool json_body_is_heavy(const json_body *b) {

@@ -6,6 +6,7 @@
 #include "csv/csv_reader.h"
 #include "load/json_records.h"
 #include "load_rows.h"
+#include "server/fields.h"
 
 enum {
         BLANKS_MAX = 1024 * 1024, /* before the first character; they are kept until it comes */
@@ -41,6 +42,12 @@ static rq_err choose(const char *name, rq_bytes value, const char *const *words,
         return RQ_EINVAL;
 }
 
+/* These two also take what any flag takes. */
+static rq_bytes yes_or_no(const params *p, param_id id, rq_bytes value) {
+        const flag_value flag = params_has(p, id) ? field_flag(value) : FLAG_INVALID;
+        return flag == FLAG_INVALID ? value : rq_bytes_text(flag == FLAG_ON ? "yes" : "no");
+}
+
 static rq_err read_options(load_table *t, const params *p, char problem[static LOAD_TABLE_PROBLEM_BYTES]) {
         static const char *const separators[] = { "comma", "semicolon", "tab", "pipe", NULL }, *const headers[] = {
                 "yes", "no", NULL
@@ -48,6 +55,7 @@ static rq_err read_options(load_table *t, const params *p, char problem[static L
         static const char *const decimals[] = { "point", "comma", NULL }, *const on_error[] = { "stop", "skip", NULL },
                                  *const escapes[] = { "backslash", "none", NULL },
                                  *const asks[] = { "yes", "no", "numbers", NULL };
+        const rq_bytes header = yes_or_no(p, PARAM_HEADER, p->header), ask = yes_or_no(p, PARAM_ASK, p->ask);
         size_t choice;
         rq_err r = RQ_OK;
         if (p->separator.size == 1 && p->separator.data[0] != '"' && p->separator.data[0] != '\n' &&
@@ -55,7 +63,7 @@ static rq_err read_options(load_table *t, const params *p, char problem[static L
                 t->options.separator = (char) p->separator.data[0];
         else if ((r = choose("separator", p->separator, separators, &choice, problem)) >= 0)
                 t->options.separator = "\0,;\t|"[choice];
-        if (r >= 0 && (r = choose("header", p->header, headers, &choice, problem)) >= 0)
+        if (r >= 0 && (r = choose("header", header, headers, &choice, problem)) >= 0)
                 t->options.header = choice == 0 ? CSV_HEADER_FIND : choice == 1 ? CSV_HEADER_YES : CSV_HEADER_NO;
         if (r >= 0 && (r = choose("decimal", p->decimal, decimals, &choice, problem)) >= 0)
                 t->options.decimal = "\0.,"[choice];
@@ -66,7 +74,7 @@ static rq_err read_options(load_table *t, const params *p, char problem[static L
         t->options.has_null = p->has_null;
         if (r >= 0 && (r = choose("on-error", p->on_error, on_error, &choice, problem)) >= 0)
                 t->skips = choice == 2;
-        if (r >= 0 && (r = choose("ask", p->ask, asks, &choice, problem)) >= 0) {
+        if (r >= 0 && (r = choose("ask", ask, asks, &choice, problem)) >= 0) {
                 t->options.decides = choice >= 2;
                 t->options.is_literal = choice == 2;
         }

@@ -7,7 +7,7 @@
 #define API_JSON "application/json; charset=utf-8"
 #define API_TEXT "text/plain; charset=utf-8"
 #define API_NO_SESSIONS "a member of the cluster runs a version that knows no sessions: upgrade it"
-#define API_BAD_SESSION "session is what an answer said, or empty for a new one"
+#define API_BAD_SESSION "session must be the token of the last response, or empty for a new session. Omit it for none"
 #define API_KEY_TOO_LONG "the Idempotency-Key is longer than 128 bytes"
 
 /* All of these free the exchange first: a body must not point into its buffers. */

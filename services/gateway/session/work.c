@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/cleanup.h"
+#include "base/sql_scan.h"
 #include "clash.h"
 #include "json/json_tree.h"
 #include "messages/statement.h"
@@ -405,10 +406,6 @@ static void dispatch(session_work *w, session_event command, call c, bool with_s
                 [DO_ROLLBACK] = CALL_ROLLBACK,  [DO_RESOLVE] = CALL_RESOLVE,
         };
         session *s = w->session;
-        if (w->has_failed && command == ON_COMMIT) {
-                session_refuse(w, SESSION_NOT_RUN_TEXT ". The transaction is still open", ERROR_ROLLED_BACK);
-                return;
-        }
         if (!w->client->may_write && (command == ON_COMMIT || command == ON_ROLLBACK))
                 (void) session_fire(s, ON_READ_ONLY);
         const session_action action = session_fire(s, command);
@@ -571,16 +568,22 @@ typedef struct text_scan {
         bool may_cut, is_inside;
         rq_bytes first, rest; /* empty: it is not cut */
         bool hides_commit;    /* it cannot be cut, and one of its statements is the RELEASE that commits */
+        const char *hidden;   /* sql_scan_find_hidden() */
         text_plan plan;       /* of the first part */
 } text_scan;
 
 static void scan_text(text_scan *t, rq_bytes sql, rq_bytes savepoints) {
         const bool is_cut = t->may_cut && cut_text(sql, t->is_inside, savepoints, &t->first, &t->rest);
         t->hides_commit = !t->may_cut && cut_is_at_release(sql, savepoints);
+        t->hidden = sql_scan_find_hidden(sql);
         plan_text(is_cut ? t->first : sql, &t->plan);
 }
 
 static void run_scanned(session_work *w, const text_scan *t) {
+        if (t->hidden != NULL) {
+                session_refuse(w, t->hidden, ERROR_SQLITE_ERROR);
+                return;
+        }
         if (t->hides_commit) { /* the store rejects such a COMMIT, but doesn't know which RELEASE is one */
                 session_refuse(w, "this text of several statements would end the transaction that SAVEPOINT has begun: "
                                "send its RELEASE separately", ERROR_SQLITE_ERROR);

@@ -58,7 +58,6 @@ struct session_work {
         rq_bytes key;            /* the idempotency key of its only call; empty: none */
         bool has_url;            /* the session outlives its client's streams; named.c sets it */
         bool only_reads;         /* the current request writes nothing, so the default level of reads may apply */
-        bool has_failed;         /* a statement of an atomic request has, so none of its later ones may commit */
         response_share share;    /* its public fields */
 
         /* The protocol may read these. */
@@ -77,8 +76,6 @@ struct session_work {
         rq_bytes text, rest;     /* SQL that replaces put(), and what is left of a text that was cut */
         bool in_call_start, is_scanning;
 };
-
-#define SESSION_NOT_RUN_TEXT "not run, because an earlier statement of the request failed"
 
 /* With more results than this waiting to be sent, no further statement is started. */
 enum { SESSION_RESULTS_BYTES_MAX = 64 * 1024 * 1024 };

@@ -67,6 +67,17 @@ void json_restart(json_writer *w) {
         w->status.error = first;
 }
 
+json_mark json_get_mark(const json_writer *w) {
+        rq_assert(!w->in_rows);
+        return (json_mark) { .size = w->out.size, .result_count = w->result_count };
+}
+
+void json_rewind(json_writer *w, json_mark mark) {
+        rq_assert(!w->in_rows && mark.size <= w->out.size);
+        w->out.size = mark.size;
+        w->result_count = mark.result_count;
+}
+
 void json_result_begin(json_writer *w) {
         rq_assert(!w->in_rows);
         if (w->result_count++ > 0)

@@ -48,6 +48,16 @@ void json_begin(json_writer *w, const json_options *options);
 /* Begins the same document again. Its status keeps the first error. */
 void json_restart(json_writer *w);
 
+/* A position between two results. json_reset_bytes() invalidates it. */
+typedef struct json_mark {
+        size_t size;
+        uint32_t result_count;
+} json_mark;
+
+json_mark json_get_mark(const json_writer *w);
+/* Discards the results after the mark. The status keeps the first error. */
+void json_rewind(json_writer *w, json_mark mark);
+
 /* The result of a statement that returns no rows. It may have changed nothing ({}). inserted:
  * last_insert_id is shown. In associative form "rows":null is shown last. elapsed_ns is shown with
  * the option timings. */

@@ -81,7 +81,7 @@ static int add_rows_without_pages(request_run *r, const statement *st, parameter
         sqlite3_stmt *stmt = NULL;
         int code = statements_prepare_without_pages(c->statements, st, &stmt);
         if (code == SQLITE_OK)
-                r->error = parameters_bind(stmt, &cursor, entry_binding_level(c), unbound);
+                r->error = parameters_bind(stmt, &cursor, c->rules, unbound);
         if (code == SQLITE_OK && r->error >= 0 && unbound[0] == '\0') {
                 writer_functions_begin_statement(&c->functions, stmt, false);
                 code = add_row_set(r, stmt);

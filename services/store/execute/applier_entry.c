@@ -65,6 +65,7 @@ static const char *run_steps(request_run *r, const record_header *header) {
                 if (r->group == 0)
                         request_run_enter_session(r);
                 r->count = step->statements;
+                r->is_atomic_step = step->atomic && r->c->rules.requests_are_atomic;
                 r->answers = 0;
                 r->inserted = false;
                 r->met_write_budget = false;

@@ -145,11 +145,6 @@ void entry_follow_level(entry_context *c, uint32_t level) {
         statements_follow_level(c->statements, level);
 }
 
-uint32_t entry_binding_level(const entry_context *c) {
-        const uint32_t followed = statements_followed_level(c->statements);
-        return followed >= c->level ? c->level : followed < SQL_RULES_0_7 ? SQL_RULES_0_6 : followed;
-}
-
 rq_err entry_set_level(entry_context *c, uint32_t level) {
         if (c->level == level)
                 return RQ_OK;

@@ -117,8 +117,6 @@ rq_err entry_set_level(entry_context *c, uint32_t level);
 /* The part of a level that changes the results of valid statements. An open transaction follows the writer in this,
  * because its commit must get the same results. */
 void entry_follow_level(entry_context *c, uint32_t level);
-/* For parameters_bind(). A view refuses exactly the values that its commit would refuse. */
-uint32_t entry_binding_level(const entry_context *c);
 /* Sets the database's enforcement of foreign keys, between requests. A new context doesn't enforce them. */
 void entry_set_foreign_keys(entry_context *c, bool enforced);
 static inline bool entry_foreign_keys(const entry_context *c) { return c->settings.foreign_keys; }

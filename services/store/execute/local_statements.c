@@ -91,7 +91,7 @@ run_next local_read(request_run *r, const statement *st, parameter_cursor *curso
         if (last && !answer_digest_sources(r, st, cursor))
                 return RUN_FAILED;
         cursor->is_last = last;
-        r->error = parameters_bind(st->stmt, cursor, entry_binding_level(r->c), unbound);
+        r->error = parameters_bind(st->stmt, cursor, r->c->rules, unbound);
         if (r->error < 0)
                 return RUN_FAILED;
         const bool fails = unbound[0] != '\0', uses_database = rq_sqlite_uses_database(st->stmt);

@@ -471,7 +471,7 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
          * STRICT table, or a foreign key that a cascade leaves violated. */
         result->aborted = c->level >= SQL_RULES_0_5 && !done && !st->readonly && !rq_sqlite_ended_by_fail(st->stmt);
         result->keeps = result->code == SQLITE_CONSTRAINT && c->level >= SQL_RULES_0_2 && !result->against_rules &&
-                        !result->aborted && !r->is_atomic && !unit_misses_keys(c);
+                        !result->aborted && !r->is_atomic && !r->undo.is_set && !unit_misses_keys(c);
         if (result->problem != NULL)
                 dropped_parents_keep(&c->dropped, noted_count);
         /* A key that is missed undoes the statement, OR FAIL or not, and is what SQLite names then. */
@@ -543,7 +543,7 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
                 return RUN_FAILED;
         if (cursor != NULL)
                 cursor->is_last = last;
-        const rq_err e = cursor != NULL ? parameters_bind(st->stmt, cursor, entry_binding_level(c), unbound)
+        const rq_err e = cursor != NULL ? parameters_bind(st->stmt, cursor, c->rules, unbound)
                          : insert_values_bind(st->stmt, &c->row) == SQLITE_OK ? RQ_OK
                                                                               : RQ_ENOMEM;
         if (e < 0) {

@@ -305,7 +305,7 @@ static run_next run_text(request_run *r, const Rq__Statement *text) {
 
 static void run_texts(request_run *r) {
         const bool in_steps = r->c->open.in_steps;
-        const bool stops = r->transaction || r->is_atomic;
+        const bool stops = r->transaction || r->is_atomic || r->is_atomic_step;
         run_next next = RUN_GOES_ON;
         for (size_t i = 0; i < r->count && (next == RUN_GOES_ON || (next == RUN_TEXT_ENDS && !stops)); i++) {
                 /* A statement has ended the transaction, and the next one would be kept without it. */
@@ -475,6 +475,7 @@ void request_run_step(request_run *r) {
                 return;
         }
         run_texts(r);
+        atomic_request_end_step(r);
 }
 
 const char *request_run_keys_problem(request_run *r) { return unit_keys_problem(r); }

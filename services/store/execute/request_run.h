@@ -37,6 +37,15 @@ typedef struct statement_failure {
         size_t offset;
 } statement_failure;
 
+/* What an atomic step of a transaction returns to if it fails (atomic_request.h). */
+typedef struct step_savepoint {
+        bool is_set;
+        size_t number;        /* of the step's first text that it covers */
+        json_mark results;    /* before that text's result */
+        size_t dropped_count; /* of entry_context.dropped */
+        keys_choice keys;
+} step_savepoint;
+
 /* A group is one client's request: the whole entry, or one of its groups or steps. */
 typedef struct request_run {
         entry_context *c;
@@ -55,6 +64,8 @@ typedef struct request_run {
         bool is_atomic;      /* these two belong to atomic_request.h: an error also undoes all of it; */
         bool is_enclosed;    /* the unit for that is open */
         bool is_rolled_back; /* it has failed, and nothing of it stays. Only with sql_rules.requests_are_atomic */
+        bool is_atomic_step; /* TransactionStep.atomic: it stops at its first error, */
+        step_savepoint undo; /* which undoes it to here */
         statement_failure failure;
         bool writes;         /* a statement that isn't a read was prepared */
         bool changes_rows;   /* an INSERT, UPDATE or DELETE was */

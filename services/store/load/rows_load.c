@@ -1,5 +1,6 @@
 #include "load/rows_load.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,9 +8,10 @@
 #include "base/checksum.h"
 #include "base/csv_number.h"
 #include "base/hex.h"
+#include "base/integer_text.h"
+#include "base/utf8.h"
 #include "load/number_census.h"
 #include "load/rows_table.h"
-#include "sql_rules.h"
 
 typedef struct rows_load {
         entry_context *c;
@@ -18,6 +20,7 @@ typedef struct rows_load {
         rows_file file;
         rows_table table;
         number_census *census; /* NULL: text among numbers is stored */
+        bool refuses_rounding;
         bool has_vectors;      /* the database has a vector index */
         uint64_t line, record;
         rq_buf bytes;          /* of the current value */
@@ -154,6 +157,40 @@ static bool fits_rtree(rows_load *l, rows_cursor row) {
         return needed == NULL;
 }
 
+static bool is_rounded(const column_needs *needs, const rows_value *v, char number[static CSV_NUMBER_BYTES]) {
+        constexpr int64_t exact_max = INT64_C(1) << 53;
+        rq_bytes text = v->tag == LOAD_ROWS_NUMBER ? v->number : v->text;
+        if (v->tag == LOAD_ROWS_INTEGER && needs->is_real && (v->integer > exact_max || v->integer < -exact_max))
+                text = rq_bytes_of(number, (size_t) snprintf(number, CSV_NUMBER_BYTES, "%" PRId64, v->integer));
+        else if (v->tag != LOAD_ROWS_TEXT && v->tag != LOAD_ROWS_NUMBER)
+                return false;
+        else if (v->tag == LOAD_ROWS_TEXT && needs->decimal != '\0' &&
+                 csv_number_read_padded(text, needs->decimal, number))
+                text = rq_bytes_text(number);
+        if (!integer_text_is_rounded(text, needs->is_real))
+                return false;
+        if (text.data != (const uint8_t *) number)
+                (void) snprintf(number, CSV_NUMBER_BYTES, "%.*s", (int) text.size, (const char *) text.data);
+        return true;
+}
+
+/* False: a column would round one of the row's integers, so the row is left out. */
+static bool keeps_integers(rows_load *l, rows_cursor row) {
+        for (uint32_t i = 0; i < l->table.count; i++) {
+                const column_needs *needs = &l->table.needs[i];
+                const rows_value v = rows_take_value(&row);
+                char number[CSV_NUMBER_BYTES], why[160];
+                if (!needs->numbers || needs->is_computed || !is_rounded(needs, &v, number))
+                        continue;
+                const rq_bytes name = rq_bytes_of(l->table.names[i], strnlen(l->table.names[i], 24));
+                (void) snprintf(why, sizeof why, "column %.*s would round the integer %.30s. Make the column TEXT, or "
+                                "add .0 to accept that", (int) utf8_valid_prefix(name), l->table.names[i], number);
+                leave_out(l, why);
+                return false;
+        }
+        return true;
+}
+
 /* Returns false if the row has left something in the database that must not stay. */
 static bool insert(rows_load *l, rows_cursor *r) {
         entry_context *c = l->c;
@@ -167,6 +204,8 @@ static bool insert(rows_load *l, rows_cursor *r) {
                 leave_out(l, why);
                 return true;
         }
+        if (l->refuses_rounding && !keeps_integers(l, row))
+                return true;
         if (l->table.takes_defaults)
                 rows_table_omit_missing(&l->table, *r);
         if ((l->table.is_rtree && !fits_rtree(l, *r)) || !load_goes_on(l->problem))
@@ -264,7 +303,8 @@ void rows_load_run(entry_context *c, int fd, load_problem *problem, rows_load_ou
                         .table = { .c = c, .problem = problem } };
         *ret_outcome = (rows_load_outcome) {0};
         rows_table_open(&l.table, &l.file);
-        if (load_goes_on(problem) && sql_rules_at(c->level).loads_refuse_wrong_data && !l.table.keeps_text) {
+        l.refuses_rounding = c->rules.loads_refuse_wrong_data;
+        if (load_goes_on(problem) && c->rules.loads_refuse_wrong_data && !l.table.keeps_text) {
                 l.census = number_census_new(&l.table);
                 if (l.census == NULL)
                         problem->error = RQ_ENOMEM;

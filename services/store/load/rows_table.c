@@ -105,6 +105,7 @@ static bool is_written_as_text(const char *type) {
 /* An empty field is '' only in a column that can't be NULL and takes text. Elsewhere it is NULL. The
  * type of a column says what it takes: sqlite.org/datatype3.html, 3.1. */
 static column_needs needs_of(const char *type, bool not_null) {
+        static const char *const reals[] = { "real", "floa", "doub", NULL };
         const bool is_integer = strcasestr(type, "int") != NULL,
                    is_text = !is_integer && (strcasestr(type, "char") != NULL || strcasestr(type, "text") != NULL ||
                                              strcasestr(type, "clob") != NULL),
@@ -113,6 +114,7 @@ static column_needs needs_of(const char *type, bool not_null) {
         return (column_needs) {
                 .empty_text = not_null && is_text,
                 .numbers = !is_text && !is_any,
+                .is_real = !is_integer && !is_text && !is_any && contains_any(type, reals),
                 .is_numeric = is_numeric,
                 .expects_numbers = is_numeric && !is_written_as_text(type),
                 .is_known = true,

@@ -9,6 +9,7 @@
 typedef struct column_needs {
         bool empty_text; /* for an empty field, instead of NULL */
         bool numbers;    /* it turns text into a number where that says the same */
+        bool is_real;    /* and integers into REALs */
         bool truths, bytes, dates; /* it is declared for these, and other databases write them as texts */
         bool is_computed; /* the table has its own values; those of the file are passed over */
         bool is_numeric;  /* it is declared for quantities, unlike DATE or JSON, which have the same affinity */

@@ -45,8 +45,10 @@ static void fail_for(sql_load *l, sqlite3_stmt *violation) {
                 /* The row has no rowid, or memory is out. */
                 words[i] = (const char *) sqlite3_column_text(violation, i) ?: "?";
         (void) snprintf(text, sizeof text,
-                        "FOREIGN KEY constraint failed: table %.100s, rowid %s: no such row in %.100s", words[0],
-                        words[1], words[2]);
+                        "FOREIGN KEY constraint failed: table %.100s, rowid %s: no such row in %.100s%s", words[0],
+                        words[1], words[2],
+                        l->c->rules.loads_check_foreign_keys
+                                ? ". For existing rows, run rqctl foreign-keys check" : "");
         load_fail(&l->problem, text);
 }
 

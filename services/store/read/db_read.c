@@ -446,7 +446,7 @@ static bool admit(db_reader *r, const statement *st, parameter_cursor *cursor) {
                 refuse_write(r);
                 return false;
         }
-        if (parameters_bind(st->stmt, cursor, RECORD_FEATURE_LEVEL, problem) < 0)
+        if (parameters_bind(st->stmt, cursor, sql_rules_at(RECORD_FEATURE_LEVEL), problem) < 0)
                 (void) snprintf(problem, sizeof problem, "out of memory");
         if (problem[0] != '\0') {
                 note_code(r, SQLITE_ERROR);
@@ -632,7 +632,7 @@ static db_read_outcome export_rows(db_reader *r, rows_text_form form) {
                                   ? "a file has the rows of one statement"
                           : !st.readonly ? STATEMENTS_IN_QUERY
                                          : NULL;
-        if (why == NULL && parameters_bind(st.stmt, &cursor, RECORD_FEATURE_LEVEL, problem) < 0)
+        if (why == NULL && parameters_bind(st.stmt, &cursor, sql_rules_at(RECORD_FEATURE_LEVEL), problem) < 0)
                 why = "out of memory";
         if (why == NULL && problem[0] != '\0')
                 why = problem;

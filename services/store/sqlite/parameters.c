@@ -5,8 +5,6 @@
 
 #include "base/assert.h"
 #include "base/parameter_name.h"
-#include "record.h"
-#include "sql_rules.h"
 
 enum { VARIABLES_MAX = 32766 }; /* as sqlite/connection.c limits them */
 enum { LETTER_NAME_BYTES_MAX = 126 };
@@ -166,11 +164,11 @@ static void check_surplus(binding *b) {
                 left++;
         if (left > 0)
                 (void) snprintf(b->problem, PARAMETER_PROBLEM_BYTES,
-                                "too many values: the SQL has no parameter for the last %zu. Write one ? for each",
-                                left);
+                                "too many values: the SQL has no parameter for the last %zu. Write one ? for each. "
+                                "To send several statements, list each by itself: [\"SQL\", \"SQL\"]", left);
 }
 
-rq_err parameters_bind(sqlite3_stmt *stmt, parameter_cursor *cursor, uint32_t level,
+rq_err parameters_bind(sqlite3_stmt *stmt, parameter_cursor *cursor, sql_rules rules,
                        char problem[static PARAMETER_PROBLEM_BYTES]) {
         uint8_t bits[VARIABLES_MAX / 8 + 1];
         binding b = { .stmt = stmt, .cursor = cursor, .wanted = (size_t) sqlite3_bind_parameter_count(stmt),
@@ -178,13 +176,12 @@ rq_err parameters_bind(sqlite3_stmt *stmt, parameter_cursor *cursor, uint32_t le
         rq_assert(b.wanted <= VARIABLES_MAX);
         problem[0] = '\0';
         memset(bits, 0, b.wanted / 8 + 1);
-        if (level < SQL_RULES_0_2) {
+        if (!rules.values_span_statements) {
                 bind_by_old_rules(&b);
         } else {
-                (level < SQL_RULES_0_7 ? bind_letter_names : bind_names)(&b);
+                (rules.binds_all_names ? bind_names : bind_letter_names)(&b);
                 bind_positions(&b);
-                if (cursor->is_last && cursor->at < cursor->count && is_good(&b) &&
-                    sql_rules_at(level).surplus_values_fail)
+                if (cursor->is_last && cursor->at < cursor->count && is_good(&b) && rules.surplus_values_fail)
                         check_surplus(&b);
         }
         rq_buf_done(&b.key);

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "sql_rules.h"
 #include "value.pb-c.h"
 
 /* The parameters of one text. Its statements take values without a name one after the other. A
@@ -18,9 +19,8 @@ typedef struct parameter_cursor {
 
 enum { PARAMETER_PROBLEM_BYTES = 256 };
 
-/* level: by whose rules they are bound (record.h). problem: "", or a text for the client. Errors:
- * RQ_ENOMEM. */
-rq_err parameters_bind(sqlite3_stmt *stmt, parameter_cursor *cursor, uint32_t level,
+/* problem: "", or a text for the client. Errors: RQ_ENOMEM. */
+rq_err parameters_bind(sqlite3_stmt *stmt, parameter_cursor *cursor, sql_rules rules,
                        char problem[static PARAMETER_PROBLEM_BYTES]);
 
 #endif

@@ -220,6 +220,7 @@ static rq_err note_step(open_transaction *t, const Rq__Request *query, uint64_t 
         step.seed = seed;
         step.answers = t->run.answers;
         step.denials = t->run.denials;
+        step.atomic = t->run.is_atomic_step;
         step.before_writes = (void *) t->before_writes.data;
         step.n_before_writes = t->before_writes.size / sizeof(uint64_t);
         Rq__IdFloor floors[ID_FLOORS_MAX], *used[ID_FLOORS_MAX];
@@ -240,14 +241,15 @@ static bool flush(void *arg, json_writer *w) {
         open_transaction *t = RQ_LIST_ENTRY(arg, open_transaction, run);
         const Rq__Request *q = t->query;
         rq_bytes bytes = json_bytes(w);
+        const bool is_held = t->once || t->run.undo.is_set; /* errors may replace these results */
         t->rows++;
-        if (t->once && bytes.size > ONCE_ANSWER_BYTES_MAX)
+        if (is_held && bytes.size > ONCE_ANSWER_BYTES_MAX)
                 t->over = "the answer is larger than 64 MiB: use LIMIT";
         else if ((q->max_rows > 0 && t->rows > q->max_rows) ||
             (q->max_bytes > 0 && t->bytes_sent + bytes.size > q->max_bytes))
                 t->over =
                         "the answer has more rows or bytes than -max-answer-rows and -max-answer-size allow: use LIMIT";
-        else if (bytes.size >= FLUSH_BYTES && !t->once) {
+        else if (bytes.size >= FLUSH_BYTES && !is_held) {
                 t->bytes_sent += bytes.size;
                 t->gave_up = !t->send(t->send_arg, t->index, bytes);
                 json_reset_bytes(w);
@@ -358,7 +360,9 @@ static void run_step(open_transaction *t, const Rq__Request *query, uint64_t see
         r->transaction = t->once && query->transaction;
         t->context.exhausted_index = UINT64_MAX; /* this was about the step before */
         entry_follow_level(&t->context, feature_level_of(t, query));
-        r->asks_atomic = t->once && query->atomic && t->context.rules.requests_are_atomic;
+        const bool is_atomic = query->atomic && t->context.rules.requests_are_atomic;
+        r->asks_atomic = is_atomic && t->once;
+        r->is_atomic_step = is_atomic && !t->once;
         writer_functions_go_on(&t->context.functions, seed, query->interactive->step_budget);
         write_budget_set(&t->context.functions.bytes,
                          feature_level_of(t, query) >= WRITE_BUDGET_LEVEL ? applier_size_limit(t->applier) : 0,

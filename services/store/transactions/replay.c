@@ -23,6 +23,7 @@ static bool replay(open_transaction *t, const Rq__SqlEntry *done, const Rq__Requ
         for (size_t i = 0; i < done->n_steps; i++) {
                 const Rq__TransactionStep *step = done->steps[i];
                 again.n_statements = step->statements;
+                again.atomic = step->atomic;
                 interactive.floors = step->floors;
                 interactive.n_floors = step->n_floors;
                 t->clock_us = step->clock_us;

@@ -128,7 +128,7 @@ def what_is_refused(c):
     node = started(c)
     c.check(history_of(node)["on"], "a new cluster keeps one")
     index = write(node, "CREATE TABLE t(x)")
-    for as_of in ("", "0", "yesterday", "10m", index + 1000):
+    for as_of in ("", "0", "yesterday", "10m", index + 1000, f"{datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=1):%Y-%m-%dT%H:%M:%S}"):
         c.check(read(node, "SELECT 1", as_of).status == 400, "as_of=%s" % as_of)
     for path in ("/db/execute", "/db/request", "/db/tx", "/db/load"):
         c.check(ask(node, "POST", "%s?as_of=%d" % (path, index), ["INSERT INTO t VALUES(1)"]).status == 400, path)

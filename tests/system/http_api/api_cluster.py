@@ -66,7 +66,7 @@ def without_leader():
             request(INSERT, NO_LEADER, status=503), request('["SELECT 1"]', NO_LEADER, status=503),
             request('["SELECT 1"]', ONE, "?level=none"),
             get("/db/query?q=SELECT%201&level=none", ONE),
-            get("/db/query?q=SELECT%201&level=none&freshness=1ns", '{"results":[],"error":"stale read","code":"STALE_READ"}'),
+            get("/db/query?q=SELECT%201&level=none&freshness=1ns", '{"results":[{"error":"stale read","code":"STALE_READ"}],"error":"stale read","code":"STALE_READ"}'),
             # It was in touch with a leader within that time, which is all that is asked for.
             get("/db/query?q=SELECT%201&level=none&freshness=1h", ONE),
             get("/db/query?q=SELECT%201&level=none&freshness=1h&freshness_strict", ONE),

@@ -9,7 +9,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
 import proxy_form
-from cluster_nodes import execute, led, query, wait_for
+from cluster_nodes import execute, led, query
 from session.hrana import execute as step
 from session.hrana import ready
 
@@ -114,7 +114,8 @@ def reused_keys(c):
     def transaction(v):
         return {"requests": [step("BEGIN"), step("INSERT INTO t VALUES(?)", v), step("COMMIT"), {"type": "close"}]}
 
-    routes = (("/db/execute", statements), ("/db/request", statements), ("/db/execute?session", statements), ("/db/execute?queue&wait", statements), ("URL", statements),
+    routes = (("/db/execute", statements), ("/db/request", statements), ("/db/execute?session", statements), ("/db/execute?queue&wait", statements),
+              ("/db/execute?queue", statements), ("URL", statements),
               ("/v2/pipeline", requests), ("/v3/pipeline", transaction), ("/v1/execute", lambda v: {"stmt": requests(v)["requests"][0]["stmt"]}),
               ("/v3/cursor", lambda v: {"batch": {"steps": [{"stmt": requests(v)["requests"][0]["stmt"]}]}}), ("/", lambda v: {"statements": ["INSERT INTO t VALUES(%d)" % v]}),
               ("/db/load", lambda v: "INSERT INTO t VALUES(%d);" % v), ("/db/load?table=t", lambda v: "v\n%d\n" % v),
@@ -128,8 +129,6 @@ def reused_keys(c):
         rows = query(first, "SELECT count(*), sum(v) FROM t")
         c.check(said == [(200, False), (200, False), (422, True), (200, False)] and rows == [(number + 1, number + 1)], "%s: %s, %s" % (route, said, rows))
     c.check(send(first, "/db/execute", [], "key 0").status == 200, "asking for the outcome is no reuse")
-    send(first, "/db/execute?queue", statements(3), "key 0")
-    wait_for("the failure of a queued write in the log", 60, lambda: any(REUSED in n.log() for n in nodes))
 
 
 def reused_keys_in_a_batch(c):

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import sys
+from urllib.parse import quote
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
@@ -12,6 +13,8 @@ import rqproxy
 from access import harness
 from cluster_nodes import document, execute, query
 from http_api.base_urls import Base
+from session.hrana import Stream, batch
+from session.hrana import execute as step
 from sql.bundled_functions import as_file, load
 
 POSTS = """CREATE TABLE posts(id TEXT PRIMARY KEY, body TEXT);
@@ -162,6 +165,23 @@ def text_in_declared_columns(c):
     c.check("a?????b.id" in found, found)
 
 
+def integers_that_would_be_rounded(c):
+    node = c.node("a")
+    node.wait_ready()
+    execute(node, "CREATE TABLE n(id, i INTEGER, r REAL, d DECIMAL(30), t TEXT)")
+    for column, value, is_rounded in (
+            ("r", "9007199254740993", True), ("r", " -9007199254740993", True), ("i", "9223372036854775809", True), ("d", "+12345678901234567890123", True),
+            ("d", "012345678901234567891", True), ("r", '"9,007,199,254,740,993"', True), ("i", "9007199254740993", False), ("i", "-9223372036854775808", False),
+            ("r", "1152921504606846976", False), ("r", "12345678901234567000", False), ("r", "9007199254740993.0", False), ("t", "12345678901234567891", False)):
+        said = refusal(load(node, f"id,{column}\n1,1\n2,{value}\n".encode(), "?table=n&header=true"))
+        c.check(f"line 3: column {column} would round" in said if is_rounded else said == "", f"{value} in {column}: {said}")
+    c.check(query(node, "SELECT count(*) FROM n") == [(12,)], "a refused load has changed the table")
+    for params in ("", "&ask=false"):
+        c.check("would round" in refusal(load(node, b'{"r": 9007199254740993}', "?table=n" + params)), "JSON with %r" % params)
+    skipped = load(node, b"7,7,9007199254740993,7,7\n8,8,8,8,8\n", "?table=n&header=false&on-error=skip").body
+    c.check(b"would round" in skipped and query(node, "SELECT r FROM n WHERE i IN (7, 8)") == [(8.0,)], "on-error=skip: %s" % skipped)
+
+
 def cr_line_endings(c):
     node = c.started(1)[0]
     execute(node, "CREATE TABLE t(v)")
@@ -201,6 +221,13 @@ def cr_line_endings(c):
                 said = response.body.decode()
                 c.check(response.status == 400 and "statement 2: " in said and words in said, f"{target} {statement!r}: {said}")
         c.check(words in Base(node).ask("POST", "/db/execute", sql, Content_Type="text/plain").body.decode(), f"{sql!r} as plain text")
+        c.check(words in Base(node).ask("GET", "/db/query?q=" + quote(sql.replace("DELETE", "SELECT *"))).body.decode(), f"{sql!r} in the URL")
+        done = {"type": "ok", "step": 2}
+        whole = batch(("BEGIN", None), (row, {"type": "ok", "step": 0}), (sql, {"type": "ok", "step": 1}), ("COMMIT", done),
+                      ("ROLLBACK", {"type": "not", "cond": {"type": "ok", "step": 3}}))
+        for request in (step(sql), {"type": "sequence", "sql": f"{row}; {sql}"}, whole):
+            said = str(Stream(node).send(request, {"type": "close"}))
+            c.check(words in said, f"{request}: {said}")
     execute(node, row + " -- trailing NULs\r\0\0")
     c.check(query(node, "SELECT count(*) FROM t") == [(5 * len(harmless) + 1,)], "only the request with trailing NULs has written")
 
@@ -230,5 +257,5 @@ def warnings_reach_an_owner(c):
 
 if __name__ == "__main__":
     sys.exit(cases.main([full_text_indexes, regexp_and_null, uuids_as_blobs, numbers_that_became_text, text_in_declared_columns, cr_line_endings,
-                         warnings_reach_an_owner],
+                         integers_that_would_be_rounded, warnings_reach_an_owner],
                         cases.Case, cases.arguments(__doc__).parse_args()))

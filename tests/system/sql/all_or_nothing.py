@@ -9,7 +9,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import cases
-from cluster_nodes import ask, execute, query
+from cluster_nodes import ask, execute, led, query
 from session.hrana import Stream, execute as step
 
 ACCOUNTS = ("CREATE TABLE account(id INTEGER PRIMARY KEY, cents INTEGER CHECK(cents >= 0))", "INSERT INTO account VALUES(1, 100), (2, 100)")
@@ -112,8 +112,79 @@ def sessions_commit_nothing_after_an_error(c):
     response = send(node, [DEBIT, "BEGIN", CREDIT], "session")
     c.check(codes(response) == [CHECK, UNDONE, UNDONE], "no transaction begins after an error: %s" % response)
     response = send(node, [DEBIT, CREDIT, "COMMIT"], "session=" + send(node, ["BEGIN"], "session")["session"])
-    c.check(codes(response) == [CHECK, None, UNDONE] and total(node) == 200, "COMMIT doesn't run after an error: %s" % response)
-    c.check(codes(send(node, ["COMMIT"], "session=" + response["session"])) == [None] and total(node) == 700, "the client may still commit")
+    c.check(codes(response) == [CHECK, UNDONE, UNDONE] and total(node) == 200, "COMMIT doesn't run after an error: %s" % response)
+    c.check(codes(send(node, [CREDIT, "COMMIT"], "session=" + response["session"])) == [None, None] and total(node) == 700, "the client may still commit")
+    response = send(node, ["BEGIN", CREDIT, DEBIT, "ROLLBACK"], "session=" + send(node, ["BEGIN"], "session")["session"])
+    c.check(codes(response) == ["SQLITE_ERROR", UNDONE, UNDONE, None], "ROLLBACK does run: %s" % response)
+
+
+class Transaction:
+    """Over /db/tx, or in a session."""
+
+    def __init__(self, node, is_session, mode=""):
+        self.node, self.session = node, send(node, ["BEGIN " + mode], "session")["session"] if is_session else None
+        self.path = "/db/request" if is_session else "/db/tx/" + send(node, [], mode.lower(), "/db/tx")["transaction"]
+
+    def send(self, statements, params=""):
+        response = send(self.node, statements, params + ("&session=" + self.session if self.session else ""), self.path)
+        self.session = response.get("session")
+        return response
+
+    def commit(self):
+        return self.send(["COMMIT"]) if self.session else json.loads(ask(self.node, "POST", self.path + "/commit").body)
+
+
+def an_error_undoes_its_request_in_a_transaction(c):
+    node = started(c, *ACCOUNTS, *BOOKS)
+    large, schema = CREDIT + " RETURNING hex(zeroblob(100000))", query(node, "SELECT sql FROM sqlite_schema")
+    for is_session in (False, True):
+        for statements, wanted in (
+                ([CREDIT, DEBIT, CREDIT], [UNDONE, CHECK, UNDONE]), ([DEBIT, CREDIT], [CHECK, UNDONE]), ([CREDIT + "; " + DEBIT], [CHECK]),
+                (["SELECT hex(zeroblob(100000))", large, large, "nonsense"], [None, UNDONE, UNDONE, "SQLITE_ERROR"]),
+                ([CREDIT, "INSERT OR FAIL INTO account VALUES(3, 1), (4, -1)"], [UNDONE, CHECK]),
+                ([NEW_BOOK, COPY.replace("*", "1"), DROP, RENAME], [UNDONE, "SQLITE_ERROR", UNDONE, UNDONE]),
+                ([DROP, "PRAGMA foreign_keys=OFF", DEBIT], [UNDONE, UNDONE, CHECK])):
+            for params in ("", "typed", "associative&pretty"):
+                before, transaction = total(node), Transaction(node, is_session)
+                transaction.send(["UPDATE account SET cents = cents + 1 WHERE id = 2"])
+                response = transaction.send(statements, params)
+                said = codes(response), codes(transaction.send(["INSERT INTO review VALUES(9)"])), codes(transaction.commit()), total(node) - before
+                c.check(said == (wanted, [KEY], [None], 1), "%s with %r, session %s: %s" % (statements, params, is_session, said))
+        before, transaction = total(node), Transaction(node, is_session)
+        said = codes(transaction.send([DEBIT, CREDIT], "atomic=false")), codes(transaction.commit()), total(node) - before
+        c.check(said == ([CHECK, None], [None], 500), "atomic=false gives independent statements: %s" % (said,))
+    c.check(query(node, "SELECT sql FROM sqlite_schema") == schema and query(node, COUNTS) == [(2, 2, 1)], "no table has changed")
+
+
+def random_transactions_keep_what_they_reported(c):
+    """SQLite runs only the statements that had no error. All nodes must have its rows, and keep the rules after a failover."""
+    rng, rows = random.Random(c.args.seed), "SELECT a FROM u ORDER BY a"
+    nodes, plain = c.started(3), sqlite3.connect(":memory:", isolation_level=None)
+    leader = led(nodes)
+    execute(leader, "CREATE TABLE u(a UNIQUE)", *BOOKS)
+    plain.execute("CREATE TABLE u(a UNIQUE)")
+    texts = ("INSERT INTO u VALUES({}), ({})",) * 4 + ("DELETE FROM u WHERE a < {} / 2", "SELECT {}", "SAVEPOINT s", "RELEASE s", "ROLLBACK TO s")
+    undone = 0
+    for _ in range(40):
+        transaction = Transaction(rng.choice(nodes), rng.random() < 0.5, rng.choice(("", "CONCURRENT")))
+        plain.execute("BEGIN")
+        for _ in range(3):
+            statements = [rng.choice(texts).format(rng.randrange(16), rng.randrange(16)) for _ in range(rng.randint(1, 4))]
+            said = codes(transaction.send(statements))
+            kept = said.count(None)
+            c.need(len(said) == len(statements) and not any(said[:kept]), "%s: %s" % (statements, said))
+            c.need(kept in (0, len(said)) or not any(sql[0] in "ID" for sql in statements[:kept]) or any(sql.endswith(" s") for sql in statements[:kept + 1]),
+                   "a write of a failed request stays: %s, %s" % (statements, said))
+            undone += said[kept:kept + 1] == [UNDONE]
+            for sql in statements[:kept]:
+                plain.execute(sql)
+        c.need(codes(transaction.commit()) == [None], "a commit has failed")
+        plain.execute("COMMIT")
+    c.check(undone > 0 and all(query(node, rows, "strong") == plain.execute(rows).fetchall() for node in nodes), "the rows, after %d undone requests" % undone)
+    execute(leader, *REBUILD)
+    leader.kill_tree()
+    others = [node for node in nodes if node is not leader]
+    c.check(codes(send(led(others), [DROP])) == [KEY] and all(query(node, COUNTS, "strong") == [(2, 2, 1)] for node in others), "after a failover")
 
 
 def large_requests_and_their_retries(c):
@@ -229,6 +300,7 @@ def an_added_column_keeps_its_default(c):
 
 
 TESTS = [an_error_undoes_the_request, the_parameter_chooses, what_succeeded_before_still_does, sessions_commit_nothing_after_an_error,
+         an_error_undoes_its_request_in_a_transaction, random_transactions_keep_what_they_reported,
          large_requests_and_their_retries, random_requests_are_whole_or_absent, a_rebuild_keeps_the_children, a_drop_that_leaves_orphans_fails,
          an_added_column_keeps_its_default]
 

@@ -110,7 +110,8 @@ static void failures_tell_whether_something_happened(void **state) {
         assert_true(a.retry_after_s > 0 && a.server_error);
         a = answer(false, FAILED_REFUSED, FAILED_STALE, "");
         assert_int_equal(a.status, 200);
-        assert_string_equal(a.text, "{\"results\":[],\"error\":\"stale read\",\"code\":\"STALE_READ\"}");
+        assert_string_equal(a.text, "{\"results\":[{\"error\":\"stale read\",\"code\":\"STALE_READ\"}],"
+                            "\"error\":\"stale read\",\"code\":\"STALE_READ\"}");
         a = answer(true, FAILED_UNKNOWN, FAILED_TIMEOUT, "");
         assert_int_equal(a.status, 504);
         assert_non_null(strstr(a.text, "unknown"));

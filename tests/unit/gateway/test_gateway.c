@@ -365,7 +365,8 @@ static void failures_by_outcome(void **state) {
                       "{\"results\":[],\"error\":\"stale read\",\"code\":\"SQLITE_ERROR\","
                       "\"extended_code\":\"STALE_READ\"}");
         expect_answer(h, "GET", "/db/query?q=FAIL%200%206%20x&level=none", NULL, 200,
-                      "{\"results\":[],\"error\":\"stale read\",\"code\":\"STALE_READ\"}");
+                      "{\"results\":[{\"error\":\"stale read\",\"code\":\"STALE_READ\"}],"
+                      "\"error\":\"stale read\",\"code\":\"STALE_READ\"}");
         expect_part(h, "POST", "/db/execute", "[\"FAIL 2 4 x\"]", 504, "outcome is unknown");
         expect_part(h, "POST", "/db/execute", "[\"FAIL 3 0 x\"]", 500, "committed at index 77");
         expect_part(h, "POST", "/db/execute", "[\"FAIL 1 0 x\"]", 503, "nothing was done");
@@ -401,7 +402,8 @@ static void without_a_leader(void **state) {
         expect_answer(h, "GET", "/db/query?q=SELECT", NULL, 503, "leader not found\n");
         expect_answer(h, "GET", "/db/query?q=SELECT&level=none", NULL, 200, SELECTED);
         expect_answer(h, "GET", "/db/query?q=SELECT&level=none&freshness=1ns", NULL, 200,
-                      "{\"results\":[],\"error\":\"stale read\",\"code\":\"STALE_READ\"}");
+                      "{\"results\":[{\"error\":\"stale read\",\"code\":\"STALE_READ\"}],"
+                      "\"error\":\"stale read\",\"code\":\"STALE_READ\"}");
         expect_answer(h, "POST", "/db/execute?redirect", "[\"INSERT\"]", 500, "leader not found\n");
         expect_answer(h, "GET", "/leader", NULL, 503, "leader not found\n");
         expect_answer(h, "POST", "/leader?wait", NULL, 503, "leader not found\n");
@@ -908,7 +910,8 @@ static void a_lost_leader_is_told_by_readyz(void **state) {
         expect_answer(h, "GET", "/readyz", NULL, 503, text);
         expect_answer(h, "GET", "/readyz?sync", NULL, 503, text);
         expect_answer(h, "GET", "/db/query?q=SELECT&level=none&freshness=1s", NULL, 200,
-                      "{\"results\":[],\"error\":\"stale read\",\"code\":\"STALE_READ\"}");
+                      "{\"results\":[{\"error\":\"stale read\",\"code\":\"STALE_READ\"}],"
+                      "\"error\":\"stale read\",\"code\":\"STALE_READ\"}");
         expect_answer(h, "GET", "/db/query?q=SELECT&level=none", NULL, 200, SELECTED);
         harness_do(h, job_set_reads_fail, &work);
         set_follows(false);

@@ -38,7 +38,7 @@ static const char *answers(uint32_t level, const char *sql, const given values[G
                 sqlite3_stmt *stmt;
                 char problem[PARAMETER_PROBLEM_BYTES];
                 assert_int_equal(sqlite3_prepare_v2(db, sql, -1, &stmt, &sql), SQLITE_OK);
-                assert_int_equal(parameters_bind(stmt, &cursor, level, problem), RQ_OK);
+                assert_int_equal(parameters_bind(stmt, &cursor, sql_rules_at(level), problem), RQ_OK);
                 if (problem[0] != '\0') {
                         (void) snprintf(text, sizeof text, "%s", problem);
                         (void) sqlite3_finalize(stmt);
