@@ -298,7 +298,7 @@ class Http(Protocol):
     def post(self, target, call):
         """(outcomes, the whole response)"""
         body = [[sql_of(t), named_values(call, t.args)] if isinstance(t.args, dict) else [sql_of(t), *(t.args or ())] for t in call.texts]
-        scope = "" if target.startswith("/db/tx") else "&transaction" if call.form == "atomic" else "&transaction=false"
+        scope = "&atomic=false" if target.startswith("/db/tx") else "&transaction" if call.form == "atomic" else "&transaction=false"
         response = self.client.request("POST", self.base + target + scope, json.dumps(body))
         if response.status != 200:
             return [Error(response.status, response.body.decode().strip())] + [None] * (len(body) - 1), {}

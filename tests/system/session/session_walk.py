@@ -168,7 +168,9 @@ def walk(c, node, kind, seed, length, verbose):
             session.run(sql)
             by_sqlite(db, sql)
     with closing(kind(node)) as session:    # the first has counted other changes
-        return compare(c, session, db, seed, length, verbose)
+        is_equal = compare(c, session, db, seed, length, verbose)
+        session.run("PRAGMA foreign_keys=ON")    # an unused OFF would make the node refuse the next walk's cascades
+        return is_equal
 
 
 def compare(c, session, db, seed, length, verbose):

@@ -71,7 +71,8 @@ def post(node, target, body=None):
 
 def failure_of(document):
     """(message, code, extended code), or None."""
-    error = next((r for r in (document, *document.get("results", ())) if "error" in r or "message" in r), None)
+    errors = [r for r in (document, *document.get("results", ())) if "error" in r or "message" in r]
+    error = next((r for r in errors if "ROLLED_BACK" not in (r.get("code"), r.get("extended_code"))), None)
     return error and (error.get("error") or error["message"], error.get("code"), error.get("extended_code"))
 
 
