@@ -102,10 +102,28 @@ bool sql_scan_find_cr_comment(rq_bytes sql, size_t *ret_at) {
         return false;
 }
 
+/* SQLite accepts a block comment without an end. That is harmless only for a remark on the last line. */
+static bool open_comment_hides_sql(rq_bytes sql) {
+        if (sql.size == 0 || memmem(sql.data, sql.size, "/*", 2) == NULL)
+                return false;
+        while (sql_scan_is_blank(sql.data[sql.size - 1]))
+                sql.size--;
+        for (size_t at = 0; (at = sql_scan_skip_plain(sql, at)) < sql.size;) {
+                const sql_lexeme lexeme = sql_scan(sql, at);
+                const size_t left = sql.size - at;
+                if (lexeme.open == '*')
+                        return memchr(sql.data + at, ';', left) != NULL || memchr(sql.data + at, '\n', left) != NULL;
+                at = lexeme.end;
+        }
+        return false;
+}
+
 const char *sql_scan_find_hidden(rq_bytes sql) {
         while (sql.size > 0 && sql.data[sql.size - 1] == '\0')
                 sql.size--;
         if (sql.size > 0 && memchr(sql.data, '\0', sql.size) != NULL)
                 return "a NUL character hides the SQL after it. Remove it, or pass the text that has it as a parameter";
+        if (open_comment_hides_sql(sql))
+                return "a /* comment has no end, and hides the SQL after it. Close it with */";
         return sql_scan_find_cr_comment(sql, &(size_t) {0}) ? SQL_SCAN_CR_COMMENT_TEXT : NULL;
 }

@@ -14,12 +14,12 @@
 #include "api/sql_body.h"
 #include "base/cleanup.h"
 #include "base/hex.h"
+#include "cluster/backend_results.h"
 #include "cluster/database_names.h"
 #include "database_mark.h"
 #include "request/endpoint.h"
 #include "request/reasons.h"
 #include "request/tally.h"
-#include "request/warnings.h"
 #include "routing_hint.h"
 #include "session/work.h"
 
@@ -85,6 +85,9 @@ static void begin(exchange *ex) {
         else if (request->command != ON_BEGIN && mode_of(&ex->params) != SQL_BEGINS_DEFERRED)
                 api_refuse_invalid(ex, "write, concurrent and exclusive apply only to the request that begins a "
                                        "transaction");
+        else if (http_conn_request(ex->conn)->idempotency_key.size > 0)
+                api_refuse_invalid(ex, "/db/tx takes no Idempotency-Key: omit it. Repeating a commit is always safe. "
+                                       "To use a key, send all statements in one request to /db/request");
         else if (has_statements(request))
                 sql_body_begin(ex, true);
 }
@@ -96,7 +99,7 @@ static rq_err put(session_work *work) {
 }
 
 /* Completes the store's JSON (proto/README.md, Results). */
-static rq_err put_end(exchange *ex, bool ended, rq_buf *document) {
+static rq_err put_end(exchange *ex, const call_result *done, bool ended, rq_buf *document) {
         const tx_request *request = exchange_own(ex);
         const bool pretty = ex->params.pretty;
         const char *before = pretty ? ",\n    " : ",", *colon = pretty ? ": " : ":";
@@ -108,9 +111,7 @@ static rq_err put_end(exchange *ex, bool ended, rq_buf *document) {
                 r = rq_buf_printf(document, "%s\"transaction\"%s\"%s\"", before, colon, name);
         else if (has_statements(request) && ended)
                 r = rq_buf_printf(document, "%s\"ended\"%strue", before, colon);
-        if (r >= 0)
-                r = warnings_append_json(ex, document);
-        return r < 0 ? r : rq_buf_append_text(document, pretty ? "\n}" : "}");
+        return r < 0 ? r : backend_put_tail(ex, done->index, done->via_log, document);
 }
 
 static void on_result(session_work *work, const session_result *result) {
@@ -131,7 +132,8 @@ static void on_result(session_work *work, const session_result *result) {
                 step->head = (http_head) { .status = failed ? 409 : 200,
                                            .error = failed ? done->fields.error : done->fields.request_error,
                                            .content_type = API_JSON, .served_by = true };
-                work->no_memory |= put_end(work->client, !session_in_transaction(&step->session), &step->response) < 0;
+                const bool has_ended = !session_in_transaction(&step->session);
+                work->no_memory |= put_end(work->client, done, has_ended, &step->response) < 0;
         }
 }
 

@@ -164,7 +164,8 @@ static sql_move move_of(rq_bytes sql) {
 static bool may_hide_sql(rq_bytes sql) {
         if (sql.size <= SCANNING_LOOP_BYTES_MAX)
                 return sql_scan_find_hidden(sql) != NULL;
-        return memchr(sql.data, '\0', sql.size) != NULL || memchr(sql.data, '\r', sql.size) != NULL;
+        return memchr(sql.data, '\0', sql.size) != NULL || memchr(sql.data, '\r', sql.size) != NULL ||
+               memmem(sql.data, sql.size, "/*", 2) != NULL;
 }
 
 /* A text that may be refused runs alone, too. */

@@ -116,10 +116,14 @@ static void put_failure(const request_run *r) {
         json_error_result(r->json, (const char *) r->c->failure_text.data, f->of_query);
 }
 
+/* A step may be only a part of its client's request, so its statements' numbers mean nothing there. */
 static void describe(const request_run *r, bool is_undone, bool with_cause, char text[static RUN_PROBLEM_BYTES]) {
-        (void) snprintf(text, RUN_PROBLEM_BYTES, "%s, because statement %zu failed%s%s",
-                        is_undone ? "the request was rolled back" : "not run", r->number + 1,
-                        with_cause ? ": " : "", with_cause ? (const char *) r->c->failure_text.data : "");
+        char which[32] = "another statement";
+        if (!r->is_atomic_step)
+                (void) snprintf(which, sizeof which, "statement %zu", r->number + 1);
+        const char *outcome = !is_undone ? "not run" : r->is_atomic_step ? "not kept" : "the request was rolled back";
+        (void) snprintf(text, RUN_PROBLEM_BYTES, "%s, because %s failed%s%s", outcome, which, with_cause ? ": " : "",
+                        with_cause ? (const char *) r->c->failure_text.data : "");
 }
 
 void atomic_request_answer_briefly(const request_run *r, const char *problem, json_writer *json) {

@@ -471,7 +471,7 @@ static void run_in_unit(request_run *r, statement *st, bool own_unit, bool last,
          * STRICT table, or a foreign key that a cascade leaves violated. */
         result->aborted = c->level >= SQL_RULES_0_5 && !done && !st->readonly && !rq_sqlite_ended_by_fail(st->stmt);
         result->keeps = result->code == SQLITE_CONSTRAINT && c->level >= SQL_RULES_0_2 && !result->against_rules &&
-                        !result->aborted && !r->is_atomic && !r->undo.is_set && !unit_misses_keys(c);
+                        !result->aborted && !r->is_atomic && !unit_misses_keys(c);
         if (result->problem != NULL)
                 dropped_parents_keep(&c->dropped, noted_count);
         /* A key that is missed undoes the statement, OR FAIL or not, and is what SQLite names then. */
@@ -575,7 +575,7 @@ static run_next run_ordinary(request_run *r, statement *st, parameter_cursor *cu
         c->analyzed |= st->analyzes;
         statements_release(c->statements, st);
         if (in_open && runs)
-                unit_end_statement(r, !result.against_rules && !result.aborted);
+                unit_end_statement(r, !result.against_rules && !result.aborted && !(failed && r->is_atomic_step));
         if (own_unit && runs && !unit_end(r, !failed || result.keeps) && !failed) {
                 if (r->error < 0 || r->again_alone)
                         return run_next_of(r, true);

@@ -192,6 +192,9 @@ static void look_at_named_columns(rows_table *t) {
                         continue;
                 if (has_column(t, t->names[i])) /* a name of the rowid */
                         t->needs[i] = needs_of("INTEGER", false);
+                else if (!t->is_untyped && t->c->rules.loads_refuse_wrong_data)
+                        load_refuse(t->problem, "table %.100s has no column %.100s: correct the key, or add a column",
+                                    t->name, t->names[i]);
                 else
                         load_refuse(t->problem,
                                     "table %.100s has no column %.100s: correct the header, or pass header=no if the "

@@ -357,11 +357,12 @@ def headers(c):
     reads = (("/db/query?", [read]), ("/db/query?level=none&fmt=csv&", [read]), ("/db/request?", [read]), ("/db/request?session&", [read]), ("/db/tx?", [read]), (PIPELINE + "?", requests(read)),
              ("/v3/cursor?", {"batch": {"steps": [{"stmt": {"sql": read}}]}}), ("/v1/execute?", {"stmt": {"sql": read}}), ("/?", {"statements": [read]}))
     for target, body in reads:
+        key = None if target == "/db/tx?" else target    # it takes none
         c.check(send(node, target, body).get("X-Rq-Token") is None, "%s sends a token unasked" % target)
         for attempt in (1,) if target == "/?" else (1, 2):  # no read is logged, but the legacy API adds a ROLLBACK to each request
-            response = send(node, target + "min_index=" + token, body, target, attempt, deadline)
+            response = send(node, target + "min_index=" + token, body, key, attempt, deadline)
             c.check(response.status == 200 and response.get("X-Rq-Token") == token, "%s, attempt %d: %s %s" % (target, attempt, code(response), response.get("X-Rq-Token")))
-        response = send(node, target + "min_index=%s.1" % ("0" * 16), body, target, 1, deadline)
+        response = send(node, target + "min_index=%s.1" % ("0" * 16), body, key, 1, deadline)
         c.check(code(response) == (409, "WRONG_EPOCH"), "%s with another epoch: %s" % (target, code(response)))
     index = int(token.split(".")[1])
     for number, (target, body) in enumerate((*both_apis("w"), ("/db/request", ["WITH n(v) AS (SELECT 1) INSERT INTO t(v) SELECT v FROM n"])), 1):

@@ -67,6 +67,10 @@ def bodies(c):
                                  ("DELETE", "/remove", '{"id": "x"} {"id": "y"}')):
         response = send(node, target, body, method=method)
         c.check(response.status == 400, "%s %s: %d %r" % (method, target, response.status, response.body[:200]))
+    for target, body in (("/db/tx", insert), (tx, insert), (tx + "/commit", "")):
+        c.check(send(node, target, body, "key").status == 400, target + " ignores an Idempotency-Key")
+    commit = "/db/tx/%s/commit?timings&raft_index&token" % json.loads(send(node, "/db/tx", '["CREATE TABLE other(v)"]').body)["transaction"]
+    c.check({"time", "raft_index", "token"} <= set(json.loads(send(node, commit, "").body)), "a commit ignores a parameter")
     c.check(send(node, tx, method="DELETE").status == 200 and query(node, "SELECT count(*) FROM t") == [(0,)], "a refused request wrote")
     c.check(send(node, "/session", "{}").status == 200, "an empty object is no body")
 

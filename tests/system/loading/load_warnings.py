@@ -214,7 +214,8 @@ def cr_line_endings(c):
         file.write(hidden.encode())
     c.check(cause in harness.tool(c, node, os.path.join(node.work_dir, "rqlite"), stdin=".read f.sql\n", env={}).stdout, "as rqlite's shell")
     c.check(cause in Base(node).ask("POST", "/db/execute", hidden, Content_Type="text/plain").body.decode(), "a plain text request")
-    for sql, words in (("DELETE FROM t -- only one\rWHERE v = 2", cause), ("DELETE FROM t\0 WHERE v = 2", "a NUL character")):
+    for sql, words in (("DELETE FROM t -- only one\rWHERE v = 2", cause), ("DELETE FROM t\0 WHERE v = 2", "a NUL character"),
+                       ("DELETE FROM t /* only one\nWHERE v = 2", "comment has no end")):
         for statement in (sql, [sql], [sql + " OR v = ?", 3]):
             for target in ("/db/execute", "/db/request", "/db/execute?queue&wait", "/db/tx"):
                 response = Base(node).ask("POST", target, [row, statement])
@@ -228,7 +229,7 @@ def cr_line_endings(c):
         for request in (step(sql), {"type": "sequence", "sql": f"{row}; {sql}"}, whole):
             said = str(Stream(node).send(request, {"type": "close"}))
             c.check(words in said, f"{request}: {said}")
-    execute(node, row + " -- trailing NULs\r\0\0")
+    execute(node, row + " -- trailing NULs\r\0\0", "SELECT '/*;', /* a;\n */ 1 /* a remark\n")
     c.check(query(node, "SELECT count(*) FROM t") == [(5 * len(harmless) + 1,)], "only the request with trailing NULs has written")
 
 

@@ -129,7 +129,7 @@ class ByName(ByRequests):
         if self.name is None:
             return super().run(sql)[0]
         if sql not in ("COMMIT", "ROLLBACK"):
-            return self.step("POST", "/" + self.name, sql)[0]
+            return self.step("POST", "/%s?atomic=false" % self.name, sql)[0]
         said = self.step("POST", "/%s/commit" % self.name) if sql == "COMMIT" else self.step("DELETE", "/" + self.name)
         self.name = None if said[0] is not None else self.name    # a deferred foreign key keeps it open
         return said[0]

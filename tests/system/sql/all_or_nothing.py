@@ -141,7 +141,7 @@ def an_error_undoes_its_request_in_a_transaction(c):
         for statements, wanted in (
                 ([CREDIT, DEBIT, CREDIT], [UNDONE, CHECK, UNDONE]), ([DEBIT, CREDIT], [CHECK, UNDONE]), ([CREDIT + "; " + DEBIT], [CHECK]),
                 (["SELECT hex(zeroblob(100000))", large, large, "nonsense"], [None, UNDONE, UNDONE, "SQLITE_ERROR"]),
-                ([CREDIT, "INSERT OR FAIL INTO account VALUES(3, 1), (4, -1)"], [UNDONE, CHECK]),
+                ([CREDIT, "INSERT OR FAIL INTO account VALUES(3, 1), (4, -1)"], [UNDONE, CHECK]), (["INSERT OR FAIL INTO account VALUES(3, 1), (4, -1)"], [CHECK]),
                 ([NEW_BOOK, COPY.replace("*", "1"), DROP, RENAME], [UNDONE, "SQLITE_ERROR", UNDONE, UNDONE]),
                 ([DROP, "PRAGMA foreign_keys=OFF", DEBIT], [UNDONE, UNDONE, CHECK])):
             for params in ("", "typed", "associative&pretty"):
