@@ -85,7 +85,7 @@ static void begin(exchange *ex) {
         else if (request->command != ON_BEGIN && mode_of(&ex->params) != SQL_BEGINS_DEFERRED)
                 api_refuse_invalid(ex, "write, concurrent and exclusive apply only to the request that begins a "
                                        "transaction");
-        else if (http_conn_request(ex->conn)->idempotency_key.size > 0)
+        else if (request->command != ON_ROLLBACK && http_conn_request(ex->conn)->idempotency_key.size > 0)
                 api_refuse_invalid(ex, "/db/tx takes no Idempotency-Key: omit it. Repeating a commit is always safe. "
                                        "To use a key, send all statements in one request to /db/request");
         else if (has_statements(request))

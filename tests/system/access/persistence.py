@@ -394,6 +394,11 @@ def an_older_node_never_serves_protected_data(c):
         node.kill_tree()
     c.check(list(admin.json("GET", "/nodes?nonvoters")) == ["n1"], "neither has become a member")
 
+    def drop_log():
+        index = admin.sql("CREATE TABLE IF NOT EXISTS filler(x)", params="raft_index")["raft_index"]
+        wait_for("the log to be dropped", LONG, lambda: admin.sql(["INSERT INTO filler VALUES(?)", "x" * 50000]) and
+                 snapshots.first_index(admin.node) > index + 1, 0.1)
+    drop_log()      # 0.4 cannot read the first entry of a new cluster, and would not start at all
     member = harness.add_node(c, "downgraded", *join, "-raft-non-voter", users=None)
     check_node(c, member, kept, revoked)
     member.stop()
@@ -403,9 +408,7 @@ def an_older_node_never_serves_protected_data(c):
     member.kill_tree()
 
     shutil.rmtree(pathlib.Path(member.data_dir, "store"))       # it now starts, connects, and gets a snapshot
-    index = admin.sql("CREATE TABLE filler(x)", params="raft_index")["raft_index"]
-    wait_for("the log to be dropped", LONG, lambda: admin.sql(["INSERT INTO filler VALUES(?)", "x" * 50000]) and
-             snapshots.first_index(admin.node) > index + 1, 0.1)
+    drop_log()
     member.start()
     check_serves_nothing(c, member, "The snapshot cannot be installed")
     c.check(state_of(admin.node)["feature_level"] == 9, "a lower feature level would admit older nodes, and block revocations")

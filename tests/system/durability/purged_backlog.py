@@ -145,7 +145,7 @@ def a_stop_leaves_the_backlog_to_the_log(c: cases.Case) -> None:
     node.stop(LONG)
     c.check("did not stop" not in node.log() and "Cannot apply" not in node.log(), "the store has stopped by itself")
     node.start()
-    wait_for("a leader", LONG, lambda: Base(node).execute("CREATE TABLE IF NOT EXISTS t(v)"))
+    wait_for("a leader", LONG, lambda: Base(node, "default").execute("CREATE TABLE IF NOT EXISTS t(v)"))
     waiting = backlog(shop, WRITE)
     directory = purge(node, "shop")
     c.check(refusal(waiting[0].result()) == GONE, "the interrupted write has run again, ahead of this one")

@@ -48,8 +48,9 @@ class Base:
         return [row[0] for row in self.json("POST", "/db/query?level=linearizable", [sql])["results"][0].get("values", [])]
 
     def fill(self):
-        self.execute("CREATE TABLE who(name)", "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", ["INSERT INTO who VALUES(?)", self.secret],
-                     'INSERT INTO t(v) SELECT 1 AS "%s" WHERE 0' % self.secret)  # for the statistics
+        named = self if self.prefix or self.headers else Base(self.node, "default")    # next to others, its first table needs the name
+        named.execute("CREATE TABLE who(name)", "CREATE TABLE t(id INTEGER PRIMARY KEY, v)", ["INSERT INTO who VALUES(?)", self.secret],
+                      'INSERT INTO t(v) SELECT 1 AS "%s" WHERE 0' % self.secret)  # for the statistics
         return self
 
     def pipeline(self, *statements, baton=None, close=False):

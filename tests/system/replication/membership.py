@@ -54,7 +54,9 @@ class Case(cases.Case):
     def same_everywhere(self, nodes, expected=None):
         def rows():
             found = [dump(node, ("t",))["t"] for node in nodes]
-            return found[:1] if all(f == found[0] for f in found) else None
+            # All may still lack a write that another node has applied first, and acknowledged.
+            is_behind = expected is not None and [row[2] for row in found[0]] in (expected[:n] for n in range(len(expected)))
+            return found[:1] if all(f == found[0] for f in found) and not is_behind else None
         values = [row[2] for row in wait_for("the same content everywhere", LONG, rows, 0.05)[0]]
         self.check(expected is None or values == expected, "content is %s, expected %s" % (values[:10], expected and expected[:10]))
         return values
@@ -243,6 +245,7 @@ def store_of_another_cluster(c):
     shutil.copytree(foreign, own)
     a.start()
     wait_for("it is told", LONG, lambda: "The store doesn't match the log: it belongs to another cluster" in a.log())
+    wait_for("the gateway listens", LONG, lambda: ask(a, "GET", "/readyz"))
     for level in ("none", "weak", "linearizable", "strong"):
         deadline = time.monotonic() + LONG
         while True:     # at first it may say that nobody leads

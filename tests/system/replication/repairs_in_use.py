@@ -123,7 +123,7 @@ def a_stalled_request_is_applied_once(c):
         victim = cluster[0]
         path = damage(victim, "shop", lambda path: flip(path, "who"))
         lead(cluster, victim)
-        response = Base(victim, "shop").ask("POST", "/db/execute", statements)
+        response = Base(victim, "shop").ask("POST", "/db/execute?transaction=false", statements)
         c.check(refusal(response) == (504, "OUTCOME_UNKNOWN"), "the write: %r" % response.body)
         if size == 1:
             response = read(victim, "shop", "SELECT count(*) FROM t")

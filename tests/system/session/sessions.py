@@ -219,6 +219,7 @@ def no_commit_after_an_unknown_outcome(c):
     c.check(query(node, "SELECT count(*) FROM t") == [(0,)], "nothing was committed")
 
 
+@proxy_form.direct_only("the proxy holds a request until its node is ready")
 def new_gateway(c):
     """One that doesn't know the cluster yet takes requests, and what they begin is a session all the same."""
     node = ready(c)

@@ -106,7 +106,7 @@ def the_database_is_named(c):
     choose(b, "shop")
     console.page("Load & backup")
     b.one(".last-backup", "Last automatic backup: 20")
-    for path, said in ((rows, "Warning: column Größe is numeric, but got the text '$4.50' in line 2"), (script, "Convert the line endings")):
+    for path, said in ((rows, "line 2: column Größe is numeric, but got the text '$4.50'"), (script, "Convert the line endings")):
         b.nth("#load-file").send_keys(path)
         b.one(".choice", os.path.basename(path))
         b.press(".choice button", "Load")

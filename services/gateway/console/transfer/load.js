@@ -5,7 +5,7 @@ import { FILE_TYPE, urlOf } from "../base/api.js";
 import { confirmed } from "../base/dialog.js";
 import { bytes, counted, seconds } from "../base/format.js";
 import { readCatalog } from "../schema/catalog.js";
-import { run, tagged } from "../sql/run.js";
+import { run } from "../sql/run.js";
 import { quoted } from "../sql/scan.js";
 import { kindOf, tableOf } from "./kind.js";
 import { Preview } from "./preview.js";
