@@ -104,8 +104,8 @@ bool sql_scan_find_cr_comment(rq_bytes sql, size_t *ret_at) {
 
 /* SQLite accepts a block comment without an end. That is harmless only for a remark on the last line. */
 static bool open_comment_hides_sql(rq_bytes sql) {
-        if (sql.size == 0 || memmem(sql.data, sql.size, "/*", 2) == NULL)
-                return false;
+        if (sql.size == 0 || memchr(sql.data, '/', sql.size) == NULL || memmem(sql.data, sql.size, "/*", 2) == NULL)
+                return false; /* memchr() is much cheaper for a short text */
         while (sql_scan_is_blank(sql.data[sql.size - 1]))
                 sql.size--;
         for (size_t at = 0; (at = sql_scan_skip_plain(sql, at)) < sql.size;) {

@@ -433,6 +433,8 @@ def plain_backups_say_what_they_leave_out(c):
                                  {"username": "cron", "password": "c", "perms": ["backup", "load"]}]))
     node = c.started(1, ["-auth", str(users)])[0]
     admin, cron, file = ("--user", "admin:a"), ("--user", "cron:c"), c.path("copy")
+    file.write_text("CREATE TABLE t(v);")    # without a table, the default database must be named
+    c.rqctl(node, *admin, "load", "--yes", file)
     alone, said = c.rqctl(node, *admin, "dump", "-")
     c.check(said == "", f"without named databases: {said}")
     c.rqctl(node, *admin, "access", "enable")

@@ -209,6 +209,12 @@ def services_of_two_versions(c):
                 shutil.copy2(os.path.join(released if name == old else new, name), folder)
             node = Node(os.path.join(folder, "rqd"), c.args.dir, c.args.flag, "old-" + old)
             c.nodes.append(node)
+            if old == "rq-store":   # it cannot read the first entry of a cluster that today's consensus bootstraps
+                node.command[0] = os.path.join(released, "rqd")
+                node.start()
+                node.wait_ready()
+                node.stop()
+                node.command[0] = os.path.join(folder, "rqd")
             node.start()
             node.wait_ready()
             c.check(query(node, "SELECT 1", "none") == [(1,)], "reads, " + text)
