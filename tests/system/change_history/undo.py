@@ -249,7 +249,7 @@ def tables_that_were_dropped_or_replaced(c):
     c.check(code == 0 and query(node, "SELECT x FROM log ORDER BY x") == [(1,), (1,), (2,)], "a dropped table, and its earlier changes: %d %s %s" % (code, out, err))
     execute(node, "CREATE TABLE child(p REFERENCES p)", "INSERT INTO child VALUES(2)")
     index = write(node, "DELETE FROM child")
-    execute(node, "DROP TABLE p", "CREATE TABLE p(no_key)")
+    execute(node, "PRAGMA foreign_keys=OFF", "DROP TABLE p", "CREATE TABLE p(no_key)")
     code, out, err = rqctl(c, node, "--yes", "undo", str(index))
     c.check(code == 1 and "a parent table lacks the key" in err, "a parent without a key: %d %s %s" % (code, out, err))
     execute(node, "DROP TABLE p", "CREATE VIRTUAL TABLE p USING fts5(a)", "INSERT INTO p VALUES('x')")

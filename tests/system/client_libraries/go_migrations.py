@@ -14,7 +14,7 @@ from access.harness import Caller
 from client_libraries import languages
 from client_libraries.clients import run
 from proxying.hrana_case import Case
-from session.safeguards import is_guarded, is_intact, session_path, shop
+from session.safeguards import is_intact, session_path, shop
 
 REBUILD = """PRAGMA foreign_keys = off;
 CREATE TABLE IF NOT EXISTS new(id INTEGER PRIMARY KEY, name, city);
@@ -95,7 +95,7 @@ def goose_with_a_pool_is_refused(c):
             who.sql("CREATE TABLE goose_db_version(id INTEGER PRIMARY KEY, version_id, is_applied, tstamp TIMESTAMP)",
                     "INSERT INTO goose_db_version VALUES(1, 0, 1, datetime('now'))")
         error = pooled(who, url)
-        c.check(is_guarded(error) and is_intact(who), "%s: %s" % (where, error))
+        c.check("drop and replace it in one transaction" in (error or "") and is_intact(who), "%s: %s" % (where, error))
         if where == "node":
             expect_rebuilt(c, who, pooled(who, "http://%s%s/" % (who.node.address(), session_path(who))), "then at a session URL")
         else:

@@ -170,6 +170,9 @@ def an_old_baton(c):
         again = pipeline(node, name, by_id, *end, close, baton=baton)
         c.check(again == (409, "OUTCOME_UNKNOWN"), "%s, by sql_id: %s" % (name, again))
         again, _ = pipeline(node, name, by_text, *end, step("INSERT INTO checked VALUES(-1)"), baton=baton)
+        if proxy_form.is_on():    # it has sent the stored text, so the node can tell that this request is longer
+            c.check(again == 422 and count(node) == before + 1, "%s, with another statement: %s" % (name, again))
+            continue
         c.check(again[:-1] == first[:-1] and count(node) == before + 1, "%s, by its text: %s, then %s" % (name, first, again))
         c.check("error" not in again[-1], "%s: what the first attempt did not reach runs without the pragma: %s" % (name, again[-1]))
 

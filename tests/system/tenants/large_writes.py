@@ -70,7 +70,7 @@ def every_kind_of_write_is_bounded(c):
         c.check(TOO_LARGE in b.ask("POST", "/db/load", ";\n".join(statements) + ";").body.decode(), name + " in a load")
         c.check(b.ask("GET", "/db/backup?fmt=sql").body == before, name + " leaves nothing")
     b = made(node, "shop", size_limit=MIB)
-    results = json.loads(b.ask("POST", "/db/execute", ["INSERT INTO t(v) VALUES(1)", "INSERT OR FAIL" + blobs(30)[6:], "INSERT INTO t(v) VALUES(2)"]).body)["results"]
+    results = json.loads(b.ask("POST", "/db/execute?transaction=false", ["INSERT INTO t(v) VALUES(1)", "INSERT OR FAIL" + blobs(30)[6:], "INSERT INTO t(v) VALUES(2)"]).body)["results"]
     c.check(results[1].get("code") == "WRITE_TOO_LARGE" and b.values("SELECT v FROM t") == [1, 2], "the statement fails alone: %s" % results)
     c.check(node.log_says('too large for the size limit (database "shop")'), "the log names the database")
     c.check(TOO_LARGE in b.ask("POST", "/db/execute?queue&wait", [blobs(30)]).body.decode(), "a queued write")
@@ -133,7 +133,7 @@ def all_nodes_count_the_same(c):
                 "INSERT INTO f4 SELECT x FROM f5 ORDER BY x LIMIT 30", "INSERT INTO t(v) SELECT DISTINCT x FROM f4 WHERE x MATCH 'word1*'"]
         rest = ["INSERT INTO p%d VALUES(zeroblob(%d))" % (number, 1 << bit) for bit in range(24, -1, -1)]
         script = [*work, "INSERT INTO p%d VALUES(zeroblob(%d))" % (number, 10 * MIB), *rest]
-        c.check(TOO_LARGE in run(b, *script), "round %d reaches the budget" % number)
+        c.check(TOO_LARGE in run(b, *script, params="transaction=false"), "round %d reaches the budget" % number)
         set_limit(leader, "shop", 0)
         b.execute("INSERT INTO fitted SELECT %d, length(v) FROM p%d" % (number, number), "DROP TABLE p%d" % number)
         set_limit(leader, "shop", MIB if number < 4 else MIB // 2)
